@@ -62,7 +62,8 @@ fn write_blocks(dir: &Path, params: &Arc<Params>, miner: LockHash, blocks: u32) 
 /// `tally` with these words, for the network in `dir`.
 pub fn command(tally: &Path, dir: &Path, words: &str) -> Command {
     let mut command = Command::new(tally);
-    tally_launch::without_settings(&mut command);
+    // Without a home directory, the network is not listed among the user's.
+    tally_launch::without_settings(&mut command).env("HOME", dir.join("no-home"));
     command.args(words.split(' ')).env("TALLY_TESTNET_DIR", dir).stdin(Stdio::null());
     command
 }

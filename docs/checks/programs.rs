@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::OnceLock;
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
+use tally_testing::isolated;
 
 /// The programs of the workspace.
 pub const NAMES: [&str; 4] = ["miner", "node", "testnet", "wallet"];
@@ -47,11 +47,12 @@ fn read_help_texts(program: &str, words: Vec<String>) -> HelpTexts {
 
 /// What `tally PROGRAM SUBCOMMAND… FLAG` prints on a terminal of this width.
 pub fn help(program: &str, subcommand: &[String], flag: &str, columns: usize) -> String {
-    let output = Command::new(tally_testing::programs::path_of("tally"))
+    // The threads of rayon never end, so nobody would delete the home directory of `isolated::command`.
+    let home = isolated::directory_below_no_testnet();
+    let output = isolated::command_with_search(tally_testing::programs::path_of("tally"), home.path())
         .arg(program)
         .args(subcommand)
         .arg(flag)
-        .env_clear()
         .env("COLUMNS", columns.to_string())
         .output()
         .unwrap_or_else(|error| panic!("{program}: {error}"));

@@ -1,10 +1,21 @@
 //! The repository as files: its root, its text files, its crates.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
 
-/// Folders without source: build output, the rendered book, a testnet's data, the fuzzer's inputs.
-const SKIPPED: [&str; 5] = ["target", "docs/book", "testnet/data", "fuzz/target", "fuzz/corpus"];
+/// The project's entries in the root, apart from hidden ones. Without git, they tell its files from the reader's.
+pub const TOP_LEVEL: &str = "ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md Cargo.lock Cargo.toml LICENSE-APACHE \
+    LICENSE-MIT README.md SECURITY.md benches clippy.toml deny.toml docs examples fuzz miner node packaging python \
+    rust-toolchain.toml rustfmt.toml shared tally testnet tests wallet";
+
+/// Folders that our programs and scripts fill, and the fuzzer's inputs.
+const NO_SOURCE: [&str; 6] = ["docs/book", "testnet/data", "fuzz/corpus", "target", "testnet-data", "node_modules"];
+
+/// One of these files marks a folder as a tool's own: an environment of Python, or a build directory.
+const MARKS_OF_TOOLS: [&str; 3] = ["pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"];
 
 #[derive(Debug, Clone)]
 pub struct SourceFile {
@@ -26,42 +37,78 @@ pub fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// Every text file below `folder` ("" is the root) whose extension is one of `extensions`, sorted by path.
+/// Every file of the project below `folder` ("" is the root) whose extension is one of `extensions`, sorted by path.
 ///
 /// # Panics
 /// When a folder cannot be read or a file is not UTF-8.
 pub fn files(folder: &str, extensions: &[&str]) -> Vec<SourceFile> {
-    let mut found = Vec::new();
-    collect(folder, extensions, &mut found);
-    found.sort_by(|left, right| left.path.cmp(&right.path));
-    found
+    static PATHS: LazyLock<Vec<String>> = LazyLock::new(|| project_paths(&root()));
+    assert!(root().join(folder).is_dir(), "there is no folder {folder}");
+
+    let has_extension =
+        |path: &Path| path.extension().is_some_and(|found| extensions.iter().any(|name| found == *name));
+    let chosen = PATHS.iter().filter(|path| Path::new(path).starts_with(folder) && has_extension(Path::new(path)));
+    chosen.map(|path| SourceFile { path: path.clone(), text: read(path) }).collect()
 }
 
-fn collect(folder: &str, extensions: &[&str], found: &mut Vec<SourceFile>) {
-    let directory = root().join(folder);
-    let entries = fs::read_dir(&directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
-    for entry in entries {
-        let entry = entry.expect("a folder of the repository can be listed");
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let path = if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
-        let kind = entry.file_type().expect("an entry has a type");
-        // macOS keeps a file's attributes in `._NAME` on some drives.
-        if name.starts_with("._") {
-            continue;
-        }
-        if kind.is_dir() {
-            if !name.starts_with('.') && !SKIPPED.contains(&path.as_str()) {
-                collect(&path, extensions, found);
-            }
-        } else if kind.is_file() && extensions.iter().any(|extension| has_extension(&name, extension)) {
-            let text = read(&path);
-            found.push(SourceFile { path, text });
+/// The sorted paths of the project's files in a clone or an unpacked archive, without hidden folders.
+///
+/// In a clone, a file belongs to the project after `git add`.
+pub fn project_paths(root: &Path) -> Vec<String> {
+    let mut paths = Vec::new();
+    for name in TOP_LEVEL.split(' ') {
+        collect(root, name, &mut paths);
+    }
+    paths.sort();
+
+    if let Some(index) = git_index(root) {
+        let tracked: BTreeSet<String> = index.into_iter().map(|entry| entry.path).collect();
+        paths.retain(|path| tracked.contains(path));
+    }
+    paths
+}
+
+fn collect(root: &Path, path: &str, found: &mut Vec<String>) {
+    let place = root.join(path);
+    let Ok(kind) = place.symlink_metadata() else { return };
+    let name = path.rsplit('/').next().unwrap_or(path);
+
+    // macOS keeps a file's attributes in `._NAME` on some drives.
+    if kind.is_file() && !name.starts_with("._") {
+        found.push(path.to_owned());
+    }
+
+    let has_no_source = NO_SOURCE.iter().any(|folder| Path::new(path).ends_with(folder));
+    let is_of_a_tool = || MARKS_OF_TOOLS.iter().any(|mark| place.join(mark).exists());
+    if kind.is_dir() && !name.starts_with('.') && !has_no_source && !is_of_a_tool() {
+        // A folder that we cannot read is somebody else's.
+        for entry in fs::read_dir(&place).into_iter().flatten().flatten() {
+            collect(root, &format!("{path}/{}", entry.file_name().to_string_lossy()), found);
         }
     }
 }
 
-fn has_extension(name: &str, extension: &str) -> bool {
-    Path::new(name).extension().is_some_and(|found| found == extension)
+/// A file that git tracks.
+#[derive(Debug)]
+pub struct IndexEntry {
+    pub path: String,
+    pub is_link: bool,
+}
+
+/// The files that git tracks. `None` in an archive, or if git is missing or fails.
+pub fn git_index(root: &Path) -> Option<Vec<IndexEntry>> {
+    let mut git = Command::new("git");
+    // With an explicit directory, git also reads a clone that belongs to another user, and never one above an archive.
+    git.args(["--git-dir=.git", "ls-files", "--stage", "-z"]).current_dir(root).env_remove("GIT_INDEX_FILE");
+    let output = git.output().ok().filter(|output| output.status.success() && !output.stdout.is_empty())?;
+
+    let text = String::from_utf8_lossy(&output.stdout);
+    let entries = text.split_terminator('\0').filter_map(|entry| entry.split_once('\t'));
+    Some(
+        entries
+            .map(|(mode, path)| IndexEntry { path: path.to_owned(), is_link: mode.starts_with("120000 ") })
+            .collect(),
+    )
 }
 
 /// The folders of the workspace's members, as the root manifest lists them.

@@ -1,6 +1,10 @@
 //! The helpers themselves: a check that cannot fail is worth nothing.
 
-use tally_docs::{console, markdown, programs, rust};
+use std::fs;
+use std::path::Path;
+
+use tally_docs::{console, markdown, programs, rust, workspace};
+use tally_testing::{isolated, skip};
 
 fn lines(text: &str) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
@@ -84,4 +88,39 @@ fn options_are_found_in_text() {
     let found: Vec<String> =
         programs::long_options("  -j, --json  [--log FILTER] --- a--b `--data-dir=X`").into_iter().collect();
     assert_eq!(found, ["--data-dir", "--json", "--log"]);
+}
+
+fn make_files(root: &Path, paths: &[&str]) {
+    for path in paths {
+        let file = root.join(path);
+        fs::create_dir_all(file.parent().expect("a folder")).expect("made");
+        fs::write(file, "").expect("written");
+    }
+}
+
+#[test]
+fn an_archive_has_only_the_projects_files() {
+    let root = tempfile::tempdir().expect("a directory");
+    let ours = ["README.md", "docs/src/node.md", "python/README.md"];
+    make_files(root.path(), &ours);
+    make_files(root.path(), &["NOTES.md", "mine/a.rs", "python/env/pyvenv.cfg", "python/env/a.md", "node/target/a.rs"]);
+
+    assert_eq!(workspace::project_paths(root.path()), ours);
+}
+
+#[test]
+fn a_clone_has_only_the_tracked_files() {
+    if skip::without_tools(&["git"]) {
+        return;
+    }
+
+    let root = tempfile::tempdir().expect("a directory");
+    make_files(root.path(), &["README.md", "docs/deleted.md"]);
+    for arguments in [["init", "--quiet"], ["add", "."]] {
+        assert!(isolated::command("git").args(arguments).current_dir(&root).status().expect("it starts").success());
+    }
+    fs::remove_file(root.path().join("docs/deleted.md")).expect("removed");
+    make_files(root.path(), &["NOTES.md", "docs/mine.md"]);
+
+    assert_eq!(workspace::project_paths(root.path()), ["README.md"]);
 }

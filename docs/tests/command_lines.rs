@@ -1,8 +1,7 @@
 //! What holds for the command lines of all programs.
 
-use std::process::Command;
-
 use tally_docs::programs::{self, NAMES, help, help_texts};
+use tally_testing::isolated;
 
 /// Words in the names of options that take a secret.
 const SECRETS: [&str; 5] = ["extension", "passphrase", "password", "secret", "words"];
@@ -13,7 +12,7 @@ const HARMLESS: [&str; 2] = ["<FILE>", "<COUNT>"];
 #[test]
 fn completions_name_every_command() {
     for program in NAMES {
-        let output = Command::new(programs::folder().join(program)).args(["completions", "elvish"]).output();
+        let output = isolated::command(programs::folder().join(program)).args(["completions", "elvish"]).output();
         let script = String::from_utf8(output.expect("it starts").stdout).expect("text");
         for (words, _) in help_texts(program) {
             // This shell's script has the whole way to a command in one word.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
 
 use tally_docs::{markdown, workspace};
+use tally_testing::isolated;
+use tally_testing::unix::add_tool;
 
 /// The titles of links that the site shows as players, such as `#scene=fork`, from the pages that `choose` accepts.
 fn players(choose: impl Fn(&str) -> bool) -> BTreeSet<String> {
@@ -50,9 +51,7 @@ impl Machine {
         let machine = Machine { dir: tempfile::tempdir().expect("a temporary folder can be made") };
         fs::create_dir(machine.path("bin")).expect("made");
         for tool in ["sh", "cat", "cp", "dirname", "mkdir", "rm"] {
-            let real =
-                ["/bin", "/usr/bin"].iter().map(|folder| Path::new(folder).join(tool)).find(|path| path.exists());
-            symlink(real.expect("every system has it"), machine.path("bin").join(tool)).expect("linked");
+            add_tool(&machine.path("bin"), tool);
         }
         machine
     }
@@ -73,8 +72,8 @@ impl Machine {
 
     /// Runs `docs/build`. Returns its exit code and what it printed.
     fn build(&self, arguments: &[&str]) -> (i32, String) {
-        let mut command = Command::new(workspace::root().join("docs/build"));
-        command.args(arguments).current_dir(self.dir.path()).env_clear();
+        let mut command = isolated::command(workspace::root().join("docs/build"));
+        command.args(arguments).current_dir(self.dir.path());
         command.env("PATH", self.path("bin")).env("HOME", self.dir.path()).env("CARGO_TARGET_DIR", "target");
         let output = command.output().expect("it starts");
         let text = [output.stdout, output.stderr].concat();

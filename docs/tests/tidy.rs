@@ -1,10 +1,9 @@
 //! Style as a test: what CONTRIBUTING asks for and neither rustfmt nor clippy can see.
 
-use std::io::ErrorKind;
-
 use tally_docs::manifest::Manifest;
 use tally_docs::rust;
-use tally_docs::workspace::{self, SourceFile};
+use tally_docs::workspace::{self, IndexEntry, SourceFile};
+use tally_testing::skip;
 
 /// Modules that describe each other, so that neither can be below the other: crate, module, what it imports from above, and the reason.
 const KNOTS: [(&str, &str, &str, &str); 1] =
@@ -56,7 +55,11 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
         &["tally-launch"],
     ),
     ("tally-wallet-core", &["tally-primitives", "tally-consensus", "tally-rpc"], &[]),
-    ("tally-trials", &["tally-primitives", "tally-rpc", "tally-node", "tally-wallet"], &["tally-node-core"]),
+    (
+        "tally-trials",
+        &["tally-process", "tally-primitives", "tally-rpc", "tally-node", "tally-wallet", "tally-testing"],
+        &["tally-node-core"],
+    ),
     ("tally-kernels", &["tally-lanes"], &[]),
     ("tally-miner", &["tally-primitives", "tally-process", "tally-rpc", "tally-stratum", "tally-kernels"], &[]),
     ("tally-testnet-core", &["tally-primitives"], &[]),
@@ -170,11 +173,7 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
         &[],
     ),
     // The one crate that has all programs in it, and the one that no other imports.
-    (
-        "tallystick",
-        &["tally-process", "tally-rpc", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"],
-        &["tally-net"],
-    ),
+    ("tallystick", &["tally-process", "tally-rpc", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"], &[]),
     (
         "tally-benches",
         &[
@@ -567,27 +566,49 @@ fn imports_of_scripts_lead_to_files() {
     assert_none("imports of files that do not exist", &complaints);
 }
 
+/// The files that git tracks, or `None` if the test is skipped.
+fn tracked_files() -> Option<Vec<IndexEntry>> {
+    let index = workspace::git_index(&workspace::root());
+    if index.is_none() && !workspace::root().join(".git").exists() {
+        skip::even_in_ci("it checks a clone, and this is an archive");
+    } else if index.is_none() {
+        skip::because("it needs git, which is missing or cannot read this clone");
+    }
+    index
+}
+
 /// Git for Windows checks out a link as a text file that contains the link's target.
 #[test]
 fn the_repository_has_no_symbolic_links() {
-    // A source archive has no index to check.
-    if !workspace::root().join(".git").exists() {
-        return;
-    }
-
-    let mut git = std::process::Command::new("git");
-    // With an explicit directory, git also reads a clone that belongs to another user.
-    git.args(["--git-dir=.git", "ls-files", "--stage"]).current_dir(workspace::root());
-    let output = match git.output() {
-        // The quick tier must pass without git, for example in a container with a mounted clone.
-        Err(error) if error.kind() == ErrorKind::NotFound => return eprintln!("skipped: this test needs git"),
-        result => result.expect("git starts"),
-    };
-    assert!(output.status.success(), "{output:?}");
-
-    let index = String::from_utf8_lossy(&output.stdout);
-    let links: Vec<String> = index.lines().filter(|line| line.starts_with("120000 ")).map(str::to_owned).collect();
+    let Some(files) = tracked_files() else { return };
+    let links: Vec<String> = files.into_iter().filter(|file| file.is_link).map(|file| file.path).collect();
     assert_none("symbolic links", &links);
+}
+
+#[test]
+fn the_checks_see_every_tracked_file() {
+    let Some(files) = tracked_files() else { return };
+    let seen = workspace::project_paths(&workspace::root());
+
+    let is_exempt = |path: &str| path.starts_with('.') || path.starts_with("fuzz/corpus/");
+    let paths = files.into_iter().map(|file| file.path).filter(|path| workspace::root().join(path).is_file());
+    let unseen: Vec<String> = paths.filter(|path| !is_exempt(path) && seen.binary_search(path).is_err()).collect();
+    assert_none("files that the lists in docs/checks/workspace.rs hide from the checks", &unseen);
+}
+
+#[test]
+fn tests_start_our_programs_in_isolation() {
+    let ours = ["CARGO_BIN_EXE_", "path_of(", "programs()", "programs::folder"];
+    let mut complaints = Vec::new();
+    for file in rust_files().iter().filter(|file| file.path.contains("tests/") || file.path.ends_with("tests.rs")) {
+        for (index, line) in file.text.lines().enumerate() {
+            let started = line.split_once("Command::new(").map_or("", |(_, rest)| rest);
+            if ours.iter().any(|program| started.contains(program)) {
+                complaints.push(format!("{}:{}", file.path, index + 1));
+            }
+        }
+    }
+    assert_none("programs that get the user's settings; use tally_testing::isolated::command", &complaints);
 }
 
 /// pip builds the Python package from the files below `python` only.

@@ -6,6 +6,9 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
+use tally_testing::port::ClosedPort;
+
 const STAND_IN: &str = "note: you have no wallet, so this is alice's of the local testnet";
 
 /// A working directory that is also the home directory.
@@ -40,9 +43,8 @@ impl Shell {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_tally"));
-        tally_net::network::programs::without_settings(&mut command);
-        command.args(line.split(' ')).current_dir(&self.dir).env("HOME", &self.dir).stdin(Stdio::null());
+        let mut command = command_with_search(env!("CARGO_BIN_EXE_tally"), &self.dir);
+        command.args(line.split(' ')).stdin(Stdio::null());
         command.envs(self.testnet_variable.iter().map(|dir| ("TALLY_TESTNET_DIR", dir)));
         command
     }
@@ -70,7 +72,7 @@ impl Shell {
 
 #[test]
 fn all_programs_find_it_from_a_subdirectory() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let _up = Shell::at(root.path()).up();
     let below = Shell::at(&root.path().join("docs"));
 
@@ -97,14 +99,14 @@ fn all_programs_find_it_from_a_subdirectory() {
 
 #[test]
 fn a_payment_without_a_network_names_it() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let text = Shell::at(root.path()).check("wallet send bob 12.5", 2, "`tally testnet up` starts");
     assert!(text.contains("there is no local testnet") && !text.contains("not an address"), "{text}");
 }
 
 #[test]
 fn options_for_the_recipient_get_the_command() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());
 
     for options in ["--to bob 5", "5 --to=bob", "--amount 5 --to bob", "bob --amount 5"] {
@@ -117,7 +119,7 @@ fn options_for_the_recipient_get_the_command() {
 
 #[test]
 fn the_miner_finds_the_node_of_a_network() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());
     let created = shell.check("wallet create --network devnet --no-passphrase", 0, "");
     let address = created.split_whitespace().find(|word| word.starts_with("dtally1")).expect("the first address");
@@ -133,13 +135,14 @@ fn the_miner_finds_the_node_of_a_network() {
     assert_eq!(shell.check("node getblockcount --network devnet", 0, ""), "1\n");
 
     // As for the wallet, --rpc names another node of that network.
-    shell.check(&format!("{mine} devnet --rpc 127.0.0.1:1"), 5, "http://127.0.0.1:1");
-    shell.check(&format!("{mine} local --rpc 127.0.0.1:1"), 2, "takes no --rpc");
+    let closed = ClosedPort::hold();
+    shell.check(&format!("{mine} devnet --rpc {}", closed.address), 5, &closed.url());
+    shell.check(&format!("{mine} local --rpc {}", closed.address), 2, "takes no --rpc");
 }
 
 #[test]
 fn first_guesses_read_but_never_pay() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());
     let _up = shell.up();
 
@@ -166,7 +169,7 @@ fn first_guesses_read_but_never_pay() {
 
 #[test]
 fn the_banner_pays_from_the_wallet_of_alice() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let mut shell = Shell::at(root.path());
     let up = "testnet up --nodes 1 --hashrate 0 --for 0";
 
@@ -181,7 +184,7 @@ fn the_banner_pays_from_the_wallet_of_alice() {
 
 #[test]
 fn only_harmless_commands_look_in_parent_directories() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let top = Shell::at(root.path());
     let _up = top.up();
     let mut below = Shell::at(&root.path().join("docs"));
@@ -200,7 +203,7 @@ fn only_harmless_commands_look_in_parent_directories() {
 
 #[test]
 fn alice_stands_in_only_if_nothing_is_named() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());
     drop(shell.up());
     let without_alice = |line: &str, code, part| {
@@ -242,7 +245,7 @@ fn alice_stands_in_only_if_nothing_is_named() {
 
 #[test]
 fn own_wallets_follow_a_restart() {
-    let root = tempfile::tempdir().expect("a directory");
+    let root = directory_below_no_testnet();
     let shell = Shell::at(&root.path().join("here"));
     shell.check("wallet -w new create --no-passphrase --network local", 2, "`tally testnet up`");
 

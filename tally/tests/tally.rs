@@ -7,13 +7,13 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
 use tally_testing::node::wait_for;
 
 /// A program without the user's settings and files.
 fn command(program: &Path, directory: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(program);
-    command.args(arguments).current_dir(directory).env("HOME", directory).stdin(Stdio::null());
-    tally_net::network::programs::without_settings(&mut command);
+    let mut command = command_with_search(program, directory);
+    command.args(arguments).stdin(Stdio::null());
     command
 }
 
@@ -31,7 +31,7 @@ fn tally(directory: &Path, arguments: &[&str]) -> (bool, String, String) {
 /// What the README promises: a testnet, `wallet send`, a 51 % attack, and the hash rate.
 #[test]
 fn the_four_uses_work_with_real_processes() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let ask = |line: &str| -> Value {
         let arguments: Vec<&str> = line.split(' ').chain(["--json"]).collect();
         let (is_done, stdout, stderr) = tally(directory.path(), &arguments);
@@ -71,7 +71,7 @@ fn the_four_uses_work_with_real_processes() {
 
 #[test]
 fn one_program_runs_a_whole_network() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let up = ["testnet", "up", "--json", "--nodes", "2", "--hashrate", "0", "--for", "0"];
     let (is_done, stdout, stderr) = tally(directory.path(), &up);
     assert!(is_done, "{stderr}");
@@ -83,7 +83,7 @@ fn one_program_runs_a_whole_network() {
 
 #[test]
 fn the_quick_build_says_what_is_slow() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let notes = |line: &str| {
         let (is_done, stdout, stderr) = tally(directory.path(), &line.split(' ').collect::<Vec<_>>());
         assert!(is_done, "{line}: {stderr}");
@@ -99,7 +99,7 @@ fn the_quick_build_says_what_is_slow() {
 
 #[test]
 fn help_shows_commands_that_can_be_typed() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     for (arguments, expected) in [
         (&["node", "--help"][..], ["Usage: tally node ", "  tally node rpc getblockchaininfo"]),
         (&["help", "testnet"], ["Usage: tally testnet ", "  tally testnet down --delete"]),
@@ -118,7 +118,7 @@ fn help_shows_commands_that_can_be_typed() {
 
 #[test]
 fn all_programs_read_hash_rates_alike() {
-    let directory = tempfile::tempdir().unwrap();
+    let directory = directory_below_no_testnet();
     let options = [
         "node --mine-limit",
         "miner run --limit",
@@ -142,7 +142,7 @@ fn all_programs_read_hash_rates_alike() {
 
 #[test]
 fn packages_get_manual_pages_and_completions() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let generate = |what: &str| {
         let (is_done, stdout, stderr) = tally(directory.path(), &["generate", what, what]);
         assert!(is_done && stdout.is_empty() && stderr.is_empty(), "{what}: {stdout}{stderr}");
@@ -164,7 +164,7 @@ fn packages_get_manual_pages_and_completions() {
 
 #[test]
 fn a_link_is_the_program_of_its_name() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let link = directory.path().join("miner");
     symlink(env!("CARGO_BIN_EXE_tally"), &link).expect("linked");
     let (is_done, stdout, stderr) = run(&link, directory.path(), &["--help"]);
@@ -173,7 +173,7 @@ fn a_link_is_the_program_of_its_name() {
 
 #[test]
 fn texts_of_the_user_stay_as_they_are() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let wallet = |arguments: &[&str]| {
         let (is_done, stdout, stderr) = tally(directory.path(), &[&["wallet", "--wallet", "w"], arguments].concat());
         assert!(is_done, "{arguments:?}: {stderr}");
@@ -190,14 +190,17 @@ fn texts_of_the_user_stay_as_they_are() {
 #[cfg(target_os = "linux")]
 #[test]
 fn programs_without_threads_name_the_limit() {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt};
+    use std::os::unix::fs::PermissionsExt;
+    use tally_testing::unix::without_threads;
+
+    // Root in a container may lack the right to become another user.
+    let probe = without_threads("true").output().expect("it starts");
+    if !probe.status.success() {
+        return tally_testing::skip::because(format_args!("root cannot become another user here: {probe:?}"));
+    }
 
     let directory = tempfile::tempdir().expect("a directory");
-    let directory = directory.path();
-    fs::set_permissions(directory, fs::Permissions::from_mode(0o777)).expect("permissions");
-    // The limit does not apply to root.
-    let is_root = fs::metadata(directory).expect("an owner").uid() == 0;
-    let user: &[&str] = if is_root { &["--reuid=65534"] } else { &[] };
+    fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).expect("permissions");
 
     for line in [
         "node --network devnet --data-dir node --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0",
@@ -205,11 +208,8 @@ fn programs_without_threads_name_the_limit() {
         "testnet up --for 1",
         "testnet lab latency",
     ] {
-        // The other user may have no right to the program's path, so the program arrives as an open file.
-        let program = fs::File::open(env!("CARGO_BIN_EXE_tally")).expect("the program");
-        let mut limited = command(Path::new("setpriv"), directory, user);
-        limited.args(["prlimit", "--nproc=1", "/proc/self/fd/0"]).args(line.split(' ')).stdin(program);
-        let output = limited.output().expect("it starts");
+        let mut limited = without_threads(env!("CARGO_BIN_EXE_tally"));
+        let output = limited.args(line.split(' ')).current_dir(&directory).output().expect("it starts");
 
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{line}: {stderr}");
@@ -219,7 +219,7 @@ fn programs_without_threads_name_the_limit() {
 
 #[test]
 fn show_follows_a_payment_through_a_fee_bump() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory_below_no_testnet();
     let attempt = |line: &str| tally(directory.path(), &Vec::from_iter(line.split(' ')));
     let text = |line: &str| {
         let (is_done, stdout, stderr) = attempt(line);

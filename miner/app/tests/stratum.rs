@@ -5,6 +5,7 @@ use crate::support::pool::{Configure, FakePool, NONE, SOME, Submit};
 use serde_json::{Value, json};
 use std::net::{SocketAddr, TcpListener};
 use std::time::{Duration, Instant};
+use tally_testing::port::ClosedPort;
 use tally_testing::unix::Signal;
 
 pub fn run(pool: &FakePool, more: &[&str]) -> Miner {
@@ -357,7 +358,8 @@ fn a_share_for_an_ended_job_is_stale() {
 fn a_dead_first_server_is_named() {
     let pool = FakePool::start(SOME);
     let url = pool.url();
-    let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let closed = ClosedPort::hold();
+    let dead = closed.address.to_string();
     let (_, stdout, _) =
         outcome(&["run", "--stratum", &dead, "--stratum", &url, "--user", "me", "--shares", "1", "--threads", "1"]);
 

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+use tally_testing::port::ClosedPort;
 
 const ADDRESS: &str = "dtally1q974zjnz5y5xljzaygj8sydwwuxtf59yfyw90kvmtjtqs0dktd3vqk6pl58";
 
@@ -195,10 +196,8 @@ fn a_refused_host_name_is_no_wrong_password() {
 
 #[test]
 fn nobody_there() {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let address = listener.local_addr().expect("bound");
-    drop(listener);
-    let error = Client::new(format!("http://{address}"), Auth::None).block_count().expect_err("nobody");
+    let closed = ClosedPort::hold();
+    let error = Client::new(closed.url(), Auth::None).block_count().expect_err("nobody");
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
     assert!(error.to_string().starts_with("cannot reach the node at http://127.0.0.1:"), "{error}");
     assert!(!error.is_timeout(), "{error}");

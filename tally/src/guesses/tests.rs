@@ -1,11 +1,12 @@
 use tally_process::tally::PROGRAMS;
+use tally_testing::isolated;
 
 use super::{Guess, in_program, without_program};
 use crate::cli::command;
 
 /// What happens to the words after `tally`.
 fn outcome(line: &str) -> String {
-    let all = command();
+    let all = isolated::without_variables(command());
     let words: Vec<&str> = line.split(' ').collect();
     let guess = match PROGRAMS.contains(&words[0]) {
         true => in_program(words[0], &words[1..]),

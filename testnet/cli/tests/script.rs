@@ -3,7 +3,9 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use tally_testing::isolated;
+use tally_testing::unix::add_tool;
 
 fn script() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../up").canonicalize().expect("it is there")
@@ -22,11 +24,9 @@ impl Machine {
         for name in ["bin", "home", "elsewhere", "target/debug"] {
             fs::create_dir_all(machine.path(name)).expect("made");
         }
-        let tools =
-            ["sh", "cmp", "cp", "date", "dirname", "getconf", "ln", "mkdir", "mv", "readlink", "rm", "sed", "uname"];
+        let tools = ["sh", "cp", "date", "dirname", "ln", "mkdir", "mv", "readlink", "rm", "sed", "uname"];
         for tool in tools.into_iter().filter(|tool| !programs.contains(tool)) {
-            let real = ["/bin", "/usr/bin"].iter().map(|dir| Path::new(dir).join(tool)).find(|path| path.exists());
-            symlink(real.expect("every system has it"), machine.path("bin").join(tool)).expect("linked");
+            add_tool(&machine.path("bin"), tool);
         }
         let ours = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs");
         for name in programs {
@@ -44,8 +44,8 @@ impl Machine {
 
     /// Runs a script. Returns its exit code, standard output and standard error.
     fn run(&self, script: &Path, arguments: &[&str], environment: &[(&str, &str)]) -> (i32, Vec<String>, Vec<String>) {
-        let mut command = Command::new(script);
-        command.args(arguments).current_dir(self.path("elsewhere")).env_clear();
+        let mut command = isolated::command(script);
+        command.args(arguments).current_dir(self.path("elsewhere")).env_remove("TALLY_TESTNET_DIR");
         command.env("PATH", self.path("bin")).env("HOME", self.path("home")).env("FAKE_CARGO", self.path(""));
         command.envs(environment.iter().copied());
         let output = command.output().expect("it starts");

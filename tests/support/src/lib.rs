@@ -7,27 +7,46 @@
 //! | module | what |
 //! |---|---|
 //! | [`programs`] | the workspace's programs, built from today's source |
+//! | [`isolated`] | starts and parses commands without the user's settings and files |
+//! | [`skip`] | tests that need a tool or failpoints |
+//! | [`harness`] | the options of Rust's test harness, for our own |
+//! | [`port`] | a port on which nobody answers |
 //! | [`node`] | nodes as processes |
 //! | [`saved`] | one text in the encodings of editors and shells |
-//! | `unix` | signals, sessions and full disks |
+//! | `unix` | signals, sessions, limits and tools |
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests stop a test as the tests themselves do")]
 
 use std::thread;
 use std::time::{Duration, Instant};
 
+pub mod harness;
+pub mod isolated;
 pub mod node;
+pub mod port;
 pub mod programs;
 pub mod saved;
+pub mod skip;
 #[cfg(unix)]
 pub mod unix;
 
 const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_millis(60);
 
-/// How many rounds a random test runs: all where `CI` is set, as in `.ci/run`, and otherwise a quarter.
+/// Whether the variable `CI` is set, as in `.ci/run`.
+pub fn is_ci() -> bool {
+    tally_process::arguments::variable("CI").is_some()
+}
+
+/// How many rounds a random test runs: all where `CI` is set, and otherwise a quarter.
 pub fn rounds(full: u32) -> u32 {
-    if std::env::var_os("CI").is_some() { full } else { full.div_ceil(4) }
+    if is_ci() { full } else { full.div_ceil(4) }
+}
+
+/// The words of a command that a program has printed, as a shell splits them. A path with a space is one word.
+#[track_caller]
+pub fn shell_words(command: &str) -> Vec<String> {
+    shlex::split(command).unwrap_or_else(|| panic!("a shell cannot read: {command}"))
 }
 
 /// Calls `ask` until it returns something.

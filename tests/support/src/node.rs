@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tally_launch::{NodeProcess, NotReady, until, without_settings};
+use tally_launch::{NodeProcess, NotReady, until};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
@@ -16,6 +16,7 @@ use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
 use tempfile::TempDir;
 
+use crate::isolated;
 use crate::programs::path_of;
 
 /// How long to wait for anything before a test fails. Generous: the machine may be busy.
@@ -34,14 +35,12 @@ pub fn wait_for<T>(what: &str, condition: impl FnMut() -> Option<T>) -> T {
 
 /// A command of the program under test, without settings from the environment.
 pub fn program() -> Command {
-    let mut command = Command::new(path_of("node"));
-    without_settings(&mut command);
-    command
+    isolated::command(path_of("node"))
 }
 
 /// A shell that runs a script, which finds the node's program in `$0` and its arguments in `$@`.
 pub fn in_shell(script: &str) -> Command {
-    let mut command = Command::new("sh");
+    let mut command = isolated::command("sh");
     command.args(["-c", script]).arg(path_of("node"));
     command
 }

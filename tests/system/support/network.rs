@@ -14,6 +14,7 @@ use tally_net::files::Layout;
 use tally_net::network::State;
 use tally_net::nodes::processes::{End, signal};
 use tally_rpc::client::{Auth, Client};
+use tally_testing::isolated;
 
 pub use tally_testing::until;
 
@@ -25,12 +26,10 @@ pub fn programs() -> PathBuf {
     tally_testing::programs::folder_with(&["miner", "node", "testnet", "wallet"])
 }
 
-/// `testnet` with these arguments, without the user's `TALLY_…` settings.
+/// `testnet` with these arguments, without the user's settings and files.
 pub fn testnet<I: IntoIterator<Item = S>, S: AsRef<OsStr>>(arguments: I) -> Command {
-    let mut command = Command::new(programs().join("testnet"));
-    // Otherwise the network would be listed among those of the user, and in the errors of other tests.
-    command.args(arguments).env("HOME", "/nonexistent");
-    tally_net::network::programs::without_settings(&mut command);
+    let mut command = isolated::command(programs().join("testnet"));
+    command.args(arguments);
     command
 }
 
@@ -123,9 +122,8 @@ impl Net {
     /// Runs a wallet's command with `--json`.
     #[track_caller]
     pub fn wallet(&self, person: &str, arguments: &[&str]) -> Value {
-        let mut command = Command::new(programs().join("wallet"));
+        let mut command = isolated::command(programs().join("wallet"));
         command.arg("--wallet").arg(self.layout.wallet(person)).args(arguments).arg("--json");
-        tally_net::network::programs::without_settings(&mut command);
         let (code, stdout, stderr) = outcome(&mut command);
         assert_eq!(code, 0, "{arguments:?}: {stderr}");
         serde_json::from_str(&stdout).expect("JSON")

@@ -7,11 +7,13 @@
 //! With `TALLY_PROGRAM=FILE`, that file is `tally`, such as an installed one, and nothing is built.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, iter, thread};
 
@@ -19,8 +21,10 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tally_docs::console::{self, ANYTHING, Step};
 use tally_docs::example::{self, Marks};
 use tally_docs::markdown::Fence;
-use tally_launch::{until, without_settings};
+use tally_launch::until;
 use tally_net::routers::Namespace;
+use tally_process::shell;
+use tally_testing::isolated::{command_with_search, place_below_no_testnet};
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::network::PATIENCE;
@@ -63,7 +67,10 @@ impl Terminal {
     /// When the directories cannot be made.
     pub fn open(network: Option<Namespace>) -> Terminal {
         // Many readers have a space in the name of their home directory.
-        let files = tempfile::Builder::new().prefix("Jane Doe").tempdir().expect("a temporary directory can be made");
+        let files = tempfile::Builder::new()
+            .prefix("Jane Doe")
+            .tempdir_in(place_below_no_testnet())
+            .expect("a temporary directory can be made");
         for directory in ["bin", "home", "work"] {
             fs::create_dir(files.path().join(directory)).expect("a directory can be made");
         }
@@ -77,6 +84,12 @@ impl Terminal {
     /// The same for the manual.
     pub fn with_screen(network: Option<Namespace>) -> Terminal {
         Terminal { has_screen: true, ..Terminal::open(network) }
+    }
+
+    /// Sets a variable for all later commands.
+    pub fn export(&self, name: &str, value: &OsStr) {
+        let file = File::options().append(true).open(self.files.path().join("variables"));
+        writeln!(file.expect("the file exists"), "export {name}={}", shell::word(value)).expect("it can be written");
     }
 
     /// The file that `tally` starts.
@@ -219,19 +232,20 @@ impl Terminal {
         let output = || File::options().append(true).open(record.path()).expect("it was just made");
 
         let mut screen = None;
+        let home = self.files.path().join("home");
         let mut command = if self.has_screen {
             let (opened, terminal) = Screen::open(output()).expect("a terminal can be opened");
             let terminal = || terminal.try_clone().expect("a terminal can be shared");
             screen = Some(opened);
 
             // The shell leads a session, and so its own process group.
-            let mut command = Command::new(require(&["setsid"], "util-linux"));
-            without_settings(&mut command).args(["--ctty", "sh"]).env("TERM", "xterm").env_remove("COLUMNS");
+            let mut command = command_with_search(require(&["setsid"], "util-linux"), &home);
+            command.args(["--ctty", "sh"]).env("TERM", "xterm");
             command.stdin(terminal()).stdout(terminal()).stderr(terminal());
             command
         } else {
-            let mut command = Command::new("sh");
-            without_settings(&mut command).process_group(0).env("TERM", "dumb").env("COLUMNS", "100");
+            let mut command = command_with_search("sh", &home);
+            command.process_group(0).env("TERM", "dumb").env("COLUMNS", "100");
             command.env("NO_COLOR", "1").stdin(Stdio::null()).stdout(output()).stderr(output());
             command
         };
@@ -241,8 +255,8 @@ impl Terminal {
         let inherited = env::var_os("PATH").unwrap_or_default();
         let path = env::join_paths(iter::once(self.files.path().join("bin")).chain(env::split_paths(&inherited)));
         command.current_dir(self.path_of("")).env("PATH", path.expect("no path has a colon"));
-        command.env("HOME", self.files.path().join("home")).env("VARIABLES", self.files.path().join("variables"));
-        command.env("SHELL", "/bin/sh").env("no_proxy", "*").env("LC_ALL", "C.UTF-8");
+        command.env("VARIABLES", self.files.path().join("variables"));
+        command.env("SHELL", "/bin/sh").env("LC_ALL", "C.UTF-8");
 
         let shell = match &self.network {
             Some(network) => network.inside(|| command.spawn()).expect("the namespace can be entered"),

@@ -1,7 +1,7 @@
 //! Does what the page *Change a rule* says, in a clone of the last commit: edits, builds, and compares the output.
 
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 use std::{env, fs};
@@ -50,9 +50,17 @@ impl Learner {
     fn in_clone(clone: &Path) -> Learner {
         let terminal = Terminal::open(None);
         symlink(clone, terminal.path_of("tallystick")).unwrap();
-        for tool in [".cargo", ".rustup"] {
-            let installed = PathBuf::from(env::var_os("HOME").unwrap()).join(tool);
-            symlink(installed, terminal.path_of(&format!("~/{tool}"))).unwrap();
+
+        // Cargo keeps its environment, and finds its files although the terminal has another home directory.
+        let home = env::home_dir().unwrap();
+        terminal.export("CARGO_HOME", home.join(".cargo").as_os_str());
+        terminal.export("RUSTUP_HOME", home.join(".rustup").as_os_str());
+        for (name, value) in env::vars_os() {
+            let name = name.to_string_lossy();
+            let is_proxy = name.to_lowercase().ends_with("_proxy") && !name.starts_with("TALLY_");
+            if is_proxy || name == "CARGO_HOME" || name.starts_with("RUSTUP_") || name.starts_with("CARGO_HTTP_") {
+                terminal.export(&name, &value);
+            }
         }
 
         // As the README's alias does.

@@ -84,7 +84,7 @@ fn follow(path: &str, ports: &Ports) {
     let networks = match two_computers() {
         Ok(networks) => networks.map(Some),
         Err(_) if *ports == Ports::Free => [None, None],
-        Err(why) => return eprintln!("\n*** SKIPPED: {why}\n"),
+        Err(why) => return tally_testing::skip::because(why),
     };
     if let Err(problem) = run_page(&workspace::read(path), networks) {
         panic!("{path}:{problem}");

@@ -6,8 +6,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::{until, without_settings};
+use tally_launch::until;
 use tally_system::network::PATIENCE;
+use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
 use tally_testing::programs::path_of;
 use tempfile::{NamedTempFile, TempDir};
 
@@ -25,14 +26,14 @@ pub struct Job {
 
 impl User {
     pub fn new() -> User {
-        let home = tempfile::tempdir().unwrap();
+        let home = directory_below_no_testnet();
         User { directory: home.path().to_owned(), program: path_of("tally"), home }
     }
 
     pub fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(&self.program);
-        without_settings(&mut command).args(line.split(' ')).current_dir(&self.directory).stdin(Stdio::null());
-        command.env("HOME", self.home.path()).env("BROWSER", "true").env("LC_ALL", "C.UTF-8");
+        let mut command = command_with_search(&self.program, self.home.path());
+        command.args(line.split(' ')).current_dir(&self.directory).stdin(Stdio::null());
+        command.env("BROWSER", "true").env("LC_ALL", "C.UTF-8");
         command
     }
 

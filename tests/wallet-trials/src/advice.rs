@@ -1,8 +1,8 @@
 //! The owner does what the last command has advised: they run the commands that it names, and repeat what it tells them to repeat.
 
-use clap::Parser;
 use clap::error::ErrorKind;
 use serde_json::Value;
+use tally_testing::isolated;
 use tally_wallet::program::args::Arguments;
 
 use crate::program::Said;
@@ -81,7 +81,7 @@ const ASKING: [&str; 4] = ["retry", "cancel", "bump", "speed-up"];
 fn commands_in(notice: &str) -> Vec<Vec<String>> {
     let quoted = notice.split('`').skip(1).step_by(2);
     let commands = quoted.filter_map(|text| text.strip_prefix("wallet ")).filter_map(|text| {
-        let mut words: Vec<String> = text.split(' ').map(str::to_owned).collect();
+        let mut words = tally_testing::shell_words(text);
         if words.first().is_some_and(|word| word == "--wallet") {
             words.drain(..2);
         }
@@ -91,7 +91,7 @@ fn commands_in(notice: &str) -> Vec<Vec<String>> {
         // The reader must fill in words like ADDRESS, and a bare name only says which command it is.
         let has_gap =
             words.iter().any(|word| word.len() > 1 && word.starts_with(|letter: char| letter.is_ascii_uppercase()));
-        let parsed = Arguments::try_parse_from(["wallet".to_owned()].into_iter().chain(words.iter().cloned()));
+        let parsed = isolated::parse::<Arguments>(["wallet".to_owned()].into_iter().chain(words.iter().cloned()));
         let is_name = parsed
             .is_err_and(|error| matches!(error.kind(), ErrorKind::MissingRequiredArgument | ErrorKind::DisplayHelp));
         (!has_gap && !is_name).then_some(words)

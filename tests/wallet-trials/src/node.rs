@@ -16,6 +16,7 @@ use tally_primitives::params::Params;
 use tally_primitives::units::FeeRate;
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::testing::mine_above;
+use tally_testing::isolated;
 use tokio::runtime::{Builder, Runtime};
 
 /// A mined coin may be spent after this many blocks.
@@ -53,7 +54,7 @@ pub fn nobody(number: u8) -> Address {
 
 /// Parses options of `node run`, and nothing else: settings in the environment (`TALLY_CONNECT` and others) are meant for the user's own node.
 fn run_args(options: impl IntoIterator<Item = String>) -> RunArgs {
-    let command = RunArgs::augment_args(Command::new("node")).mut_args(|option| option.env(None::<&'static str>));
+    let command = isolated::without_variables(RunArgs::augment_args(Command::new("node")));
     let matches = command.get_matches_from(iter::once("node".to_owned()).chain(options));
     RunArgs::from_arg_matches(&matches).expect("the options are right")
 }

@@ -3,8 +3,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, Sender};
 
-use clap::Parser;
 use serde_json::Value;
+use tally_testing::isolated;
 use tally_wallet::files::failpoint;
 use tally_wallet::program::args::Arguments;
 use tally_wallet::program::{Notices, ProgramError, commands};
@@ -92,7 +92,7 @@ fn pause_at<T>(point: &'static str, gate: Gate, work: impl FnOnce() -> T) -> T {
 /// Runs `wallet --json` with these arguments.
 pub fn run(arguments: &[String], fate: Fate) -> Said {
     let typed = ["wallet", "--json"].into_iter().chain(arguments.iter().map(String::as_str));
-    let arguments = match Arguments::try_parse_from(typed) {
+    let arguments = match isolated::parse::<Arguments>(typed) {
         Ok(arguments) => arguments,
         Err(error) => return Said { result: Err(Failure::Refused(error.to_string())), notices: Vec::new() },
     };

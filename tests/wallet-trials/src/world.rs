@@ -1,13 +1,14 @@
 //! A node, people with wallet files, and a record of everything that was printed.
 
 use std::panic::resume_unwind;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::mpsc::channel;
 use std::{fs, thread};
 
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
+use tally_process::shell;
 use tally_wallet::keys::Words;
 use tempfile::TempDir;
 
@@ -16,9 +17,6 @@ use crate::node::{MATURITY, NETWORK, Node, Way, network, nobody};
 use crate::numbers::Numbers;
 use crate::program::{self, Crash, Failure, Fate, Gate, Said};
 use crate::script::Script;
-
-/// A file system in memory, if there is one: wallets sync every write to the disk.
-const MEMORY: &str = "/dev/shm";
 
 /// Most rounds until every payment is confirmed: wallets may have to send forgotten ones again.
 const MAX_ROUNDS: u32 = 10;
@@ -65,9 +63,10 @@ pub struct Done {
     pub said: Said,
 }
 
+/// The wallets and nodes run in this process. Outside the temporary directory, they would record their disk in the
+/// user's `~/.tallystick/disks`.
 pub(crate) fn new_directory() -> Rc<TempDir> {
-    let place = if Path::new(MEMORY).is_dir() { MEMORY.into() } else { std::env::temp_dir() };
-    Rc::new(tempfile::tempdir_in(place).expect("there is a place for files"))
+    Rc::new(tempfile::tempdir().expect("there is a place for files"))
 }
 
 pub(crate) fn random_words(numbers: &mut Numbers) -> String {
@@ -201,6 +200,11 @@ impl World {
 
     pub fn path(&self, name: &str) -> String {
         self.directory.join(name).display().to_string()
+    }
+
+    /// How a command begins that the program advises for the wallet of this name.
+    pub fn advised_start(&self, name: &str) -> String {
+        format!("wallet --wallet {}", shell::word(self.path(name)))
     }
 
     pub fn restore(&mut self, owner: Owner, name: &str) -> WalletId {

@@ -19,14 +19,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use clap::Parser;
-use tally_testing::programs;
+use tally_testing::harness::HarnessOptions;
+use tally_testing::{programs, rounds, skip};
 use tally_trials::consent::ConsentTrial;
 use tally_trials::deal;
 use tally_trials::trial::{Outcome, Trial};
 use tally_trials::world::Light;
+use tally_wallet::files::failpoint;
 
-/// The number of sequences without an option. With the other tests they take less than 20 seconds on two slow processors.
-const SEQUENCES: u64 = 6;
+/// The number of sequences without an option, where `CI` is set.
+const SEQUENCES: u32 = 6;
 const STEPS: usize = 25;
 /// Seeds that are a multiple of this are busy hours instead.
 const BUSY_SEEDS: u64 = 6;
@@ -38,10 +40,10 @@ const DEAL_REMAINDER: u64 = 3;
 
 #[derive(Debug, Parser)]
 struct Args {
-    /// `cargo test` passes its filters.
-    filter: Vec<String>,
+    #[command(flatten)]
+    harness: HarnessOptions,
     /// How many sequences are run
-    #[arg(long, value_name = "N", env = "TALLY_TRIALS", default_value_t = SEQUENCES)]
+    #[arg(long, value_name = "N", env = "TALLY_TRIALS", default_value_t = rounds(SEQUENCES).into())]
     sequences: u64,
     /// The seed of the first one; the others follow
     #[arg(long, value_name = "SEED", default_value_t = 1)]
@@ -73,38 +75,17 @@ struct Args {
     /// Print the first sequence for each rule only, and do not make it shorter
     #[arg(long)]
     brief: bool,
-    /// Only name what there is, as `cargo test -- --list`
-    #[arg(long)]
-    list: bool,
-    /// `cargo test` may pass this to all tests; it has no effect here.
-    #[arg(long, hide = true)]
-    nocapture: bool,
-    #[arg(long, short, hide = true)]
-    quiet: bool,
-    #[arg(long, hide = true)]
-    ignored: bool,
-    #[arg(long, hide = true)]
-    include_ignored: bool,
-    #[arg(long, hide = true)]
-    exact: bool,
-    #[arg(long, hide = true)]
-    test_threads: Option<u32>,
-    #[arg(long, hide = true)]
-    format: Option<String>,
-    #[arg(long, hide = true)]
-    skip: Vec<String>,
 }
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    if args.list {
-        println!("sequences: test");
+    if args.harness.choose(&["sequences"]).is_empty() {
         return ExitCode::SUCCESS;
     }
-    let is_named = args.filter.is_empty() || args.filter.iter().any(|filter| "sequences".contains(filter.as_str()));
-    if args.ignored || !is_named || args.skip.iter().any(|skip| "sequences".contains(skip.as_str())) {
-        return ExitCode::SUCCESS;
+    if !failpoint::IS_ACTIVE {
+        skip::because("the kills within the sequences need failpoints, which a build with --release does not have");
     }
+
     let begun = Instant::now();
     let sums = run(&args);
     let Sums { failed, commands, payments, unanswered, kills } = sums;

@@ -21,6 +21,8 @@ pub const NAMES: [&str; 9] = [
     "payment.sent",
 ];
 
+pub const IS_ACTIVE: bool = cfg!(debug_assertions);
+
 pub const VARIABLE: &str = "TALLY_WALLET_KILL";
 
 type Watcher = Box<dyn FnMut(&'static str)>;
@@ -32,7 +34,7 @@ thread_local! {
 
 pub fn hit(name: &'static str) {
     static VISITS: AtomicU32 = AtomicU32::new(0);
-    if !cfg!(debug_assertions) {
+    if !IS_ACTIVE {
         return;
     }
     assert!(NAMES.contains(&name), "{name} is not listed");

@@ -5,6 +5,7 @@ use std::fs;
 use tally_primitives::params::Params;
 use tally_rpc::error::{RpcError, VERIFY_REJECTED};
 use tally_rpc::rights::Rights;
+use tally_testing::port::ClosedPort;
 
 use super::node::MockNode;
 use super::run::{Home, text};
@@ -72,9 +73,8 @@ impl super::run::Outcome {
 #[test]
 fn a_node_that_is_down_is_reported() {
     let (home, node, address) = home();
-    // A port that was free a moment ago and is closed.
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let url = format!("http://{closed}");
+    let closed = ClosedPort::hold();
+    let url = closed.url();
     let cookie = text(&home.path("cookie"));
     let down = ["--wallet", "w", "--rpc", &url, "--cookie", &cookie];
     for command in [&["balance"][..], &["history"], &["coins"], &["send", &address, "1", "--yes"], &["broadcast", HEX]]

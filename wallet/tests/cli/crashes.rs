@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use tally_testing::skip;
+use tally_wallet::files::failpoint;
 use tally_wallet::files::failpoint::NAMES;
 
 use super::node::MockNode;
@@ -42,6 +44,10 @@ fn words(line: &str) -> Vec<String> {
 
 #[test]
 fn a_crash_leaves_a_whole_wallet_or_none() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node) = (Home::new(), MockNode::start("create"));
     fs::write(home.path("network.toml"), node.params().to_toml()).unwrap();
     let kills = kill_everywhere(
@@ -64,6 +70,10 @@ fn a_crash_leaves_a_whole_wallet_or_none() {
 
 #[test]
 fn saved_labels_survive_crashes() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node) = (Home::new(), MockNode::start("label"));
     let address = home.create("w", &node);
     let backup = home.run(&["--wallet", "w", "words", "--yes"]).stdout;
@@ -93,6 +103,10 @@ fn saved_labels_survive_crashes() {
 
 #[test]
 fn a_payment_is_known_however_the_program_ended() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node) = (Home::new(), MockNode::start("send"));
     let alice = home.create("alice", &node);
     let bob = home.create("bob", &node);

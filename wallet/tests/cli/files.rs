@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::units::Amount;
+use tally_testing::{isolated, skip};
 
 use super::node::MockNode;
 use super::run::Home;
@@ -190,6 +191,10 @@ fn a_file_in_use_says_by_whom() {
 #[test]
 #[cfg(unix)]
 fn bash_completes_file_names_with_spaces() {
+    if skip::without_tools(&["bash"]) {
+        return;
+    }
+
     let home = Home::new();
     fs::write(home.path("completions"), home.run(&["completions", "bash"]).stdout).unwrap();
     for name in ["My first wallet", "My second wallet"] {
@@ -199,7 +204,7 @@ fn bash_completes_file_names_with_spaces() {
     let script = "compopt() { echo \"$@\"; }; . ./completions; COMP_WORDS=(wallet --wallet My); COMP_CWORD=2; \
                   ((BASH_VERSINFO >= 4)) || compopt -o filenames; \
                   _wallet wallet My --wallet; printf '%s\\n' \"${COMPREPLY[@]}\" | sort";
-    let output = std::process::Command::new("bash").args(["-c", script]).current_dir(home.directory.path()).output();
+    let output = isolated::command("bash").args(["-c", script]).current_dir(home.directory.path()).output();
     let text = String::from_utf8(output.unwrap().stdout).unwrap();
     assert_eq!(text, "-o filenames\nMy first wallet\nMy second wallet\n");
 }

@@ -73,11 +73,12 @@ fn output_replaces_partial_transactions_only() {
     fs::write(home.path("damaged"), partial.replacen('0', "1", 1)).unwrap();
     fs::write(home.path("notes"), "x").unwrap();
     fs::create_dir(home.path("folder")).unwrap();
+    tally_testing::unix::make_pipe(&home.path("pipe"));
     let contents = || -> BTreeMap<&str, Vec<u8>> {
         ["bob", "alice", "mail", "damaged", "notes"].map(|name| (name, fs::read(home.path(name)).unwrap())).into()
     };
     let before = contents();
-    for name in before.keys().chain(&["folder", "/dev/stdout", "/dev/null"]) {
+    for name in before.keys().chain(&["folder", "pipe"]) {
         for command in [&["create", &bob, "1"][..], &["sign", "rent", "--yes"], &["combine", "rent"]] {
             let arguments = [&["--wallet", "alice", "partial"], command, &["--output", name]].concat();
             home.run(&arguments).fails_with(1, "exists and is not a partially signed transaction alone");

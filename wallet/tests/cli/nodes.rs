@@ -7,6 +7,7 @@ use std::net::TcpListener;
 use tally_rpc::error::{IN_WARMUP, RpcError};
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+use tally_testing::port::ClosedPort;
 
 use super::node::MockNode;
 use super::run::Home;
@@ -16,8 +17,9 @@ fn the_next_node_answers_if_one_fails() {
     let (home, node) = (Home::new(), MockNode::start("fail-over"));
     let address = home.create("w", &node);
     node.pay(&address, 70_000, Some(40), false);
-    let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let (down, up) = (format!("http://{closed}"), node.url());
+    let closed = ClosedPort::hold();
+    let down = closed.url();
+    let up = node.url();
     let balance = ["--wallet", "w", "balance", "--json", "--cookie", "cookie", "--rpc", &down, "--rpc", &up];
     assert_eq!(home.run(&balance).json()["confirmed"], 70_000);
     // The same with nodes from the settings.

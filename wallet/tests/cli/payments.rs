@@ -3,6 +3,8 @@
 use serde_json::json;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::error::{RpcError, VERIFY_REJECTED};
+use tally_testing::skip;
+use tally_wallet::files::failpoint;
 
 use super::node::MockNode;
 use super::run::Home;
@@ -313,6 +315,10 @@ fn a_merge_names_the_total_fee() {
 
 #[test]
 fn a_merge_is_stored_whole_before_it_leaves() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node, alice, _) = home();
     node.pay_often(&alice, 660);
     assert!(home.run_killed_at("payment.written@1", &["--wallet", "alice", "coins", "merge", "--yes"]));

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 use super::node::MockNode;
@@ -52,18 +53,8 @@ impl Home {
 
     /// The program without the caller's environment variables.
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
+        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
         command.args(arguments).current_dir(self.directory.path()).env("HOME", self.directory.path());
-        for variable in [
-            "TALLY_WALLET",
-            "TALLY_TESTNET_DIR",
-            "TALLY_PASSPHRASE",
-            "TALLY_NEW_PASSPHRASE",
-            "TALLY_RPC_PASSWORD",
-            "TALLY_RPC_TOKEN",
-        ] {
-            command.env_remove(variable);
-        }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }

@@ -8,6 +8,9 @@ use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
 use tally_rpc::error::{FORBIDDEN, RpcError};
+use tally_testing::port::ClosedPort;
+use tally_testing::skip;
+use tally_wallet::files::failpoint;
 use tally_wallet::files::replace::FileLock;
 use tally_wallet::files::wallet_file::Closed;
 
@@ -74,8 +77,8 @@ fn a_payment_that_no_node_accepts_yet_is_shown() {
     assert!(history.stderr.contains("do not pay it twice"), "{history:?}");
     assert!(alice(&home, &["history"]).stdout.contains("not sent yet"));
     // While no node answers at all, the owner must know too.
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let blind = alice(&home, &["balance", "--rpc", &closed, "--cookie", "cookie"]);
+    let closed = ClosedPort::hold();
+    let blind = alice(&home, &["balance", "--rpc", &closed.address.to_string(), "--cookie", "cookie"]);
     assert!(blind.code == 5 && blind.stderr.contains(&format!("your payment {txid} may have been sent")), "{blind:?}");
 }
 
@@ -112,6 +115,10 @@ fn a_late_node_hides_no_unanswered_payment() {
 /// The test holds the lock, like a command that has written its payment down and looks for a node.
 #[test]
 fn a_look_leaves_a_payment_to_its_sender() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node, address, bob) = two_wallets("two processes");
     node.pay(&address, 10 * TALLY, Some(40), false);
     assert!(home.run_killed_at("payment.written", &["--wallet", "alice", "send", &bob, "4", "--yes"]));
@@ -127,6 +134,10 @@ fn a_look_leaves_a_payment_to_its_sender() {
 
 #[test]
 fn a_replacement_without_an_answer_names_the_old_payment() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (home, node, address, bob) = two_wallets("killed cancel");
     node.pay(&address, 10 * TALLY, Some(40), false);
     let old = alice(&home, &["send", &bob, "4", "--yes", "--json"]).json()["txid"].as_str().unwrap().to_owned();

@@ -1,5 +1,7 @@
 //! Channels whose payer replaces the first transaction with `wallet bump`.
 
+use tally_process::shell;
+
 use super::channel::Channel;
 use super::support::{Network, TALLY};
 
@@ -45,7 +47,7 @@ fn a_receiver_accepts_the_bumped_opening() {
     receiver.receive("newer", status["opening"].as_str().unwrap());
     // Nodes refuse the last transaction, because its coin is gone.
     let closing = receiver.error(4, &["channel", "close", "earn"]);
-    let command = format!("`wallet --wallet {} channel accept earn OPENING`", receiver.file.display());
+    let command = format!("`wallet --wallet {} channel accept earn OPENING`", shell::word(&receiver.file));
     assert!(closing.contains(&command), "{closing}");
     // A miner may still know only the first one, or a reorganisation may confirm it. Then the payment counts.
     for (blocks, depth) in [(0, 0), (1, 1), (4, 5)] {

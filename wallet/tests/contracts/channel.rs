@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use tally_process::shell;
+use tally_testing::port::ClosedPort;
 use tally_wallet::files::replace::FileLock;
 
 use super::crowd::Crowd;
@@ -158,7 +160,8 @@ fn a_restored_wallet_lists_the_channel_again() {
     };
     // A payment needs no node.
     let payer = restore("paying", &channel.payer);
-    let payment = payer.text(&["channel", "pay", "pay", "1", "--rpc", "http://127.0.0.1:1"]);
+    let closed = ClosedPort::hold();
+    let payment = payer.text(&["channel", "pay", "pay", "1", "--rpc", &closed.url()]);
     assert_eq!(policies(&payer), known[0]);
     assert_eq!(payer.json(&["policy", "list"])[0]["confirmed"], 10 * TALLY);
     let looking = restore("looking", &channel.payer);
@@ -194,7 +197,8 @@ fn printed_commands_name_the_wallet() {
     channel.receiver.json(&["channel", "close", "earn"]);
     channel.network.mine(1);
     let payer = &channel.payer;
-    let command = |person: &Person| format!("\n  wallet --wallet {} send ADDRESS max --from ", person.file.display());
+    let command =
+        |person: &Person| format!("\n  wallet --wallet {} send ADDRESS max --from ", shell::word(&person.file));
     assert!(payer.text(&["channel", "status", "pay"]).contains(&command(payer)));
     let words = payer.receive("words", &payer.text(&["words", "--yes"]));
     let place = channel.network.place();
@@ -217,7 +221,8 @@ fn an_unsent_closing_costs_no_later_payment() {
     channel.pay("1");
     assert!(!channel.payer.text(&["channel", "status", "pay"]).contains("BEGIN"));
     // Nothing listens there. The node on the command line counts, not the one of the settings.
-    channel.receiver.error(5, &["channel", "close", "earn", "--rpc", "http://127.0.0.1:1"]);
+    let closed = ClosedPort::hold();
+    channel.receiver.error(5, &["channel", "close", "earn", "--rpc", &closed.url()]);
     assert_eq!(channel.pay("2"), 3 * TALLY);
     assert_eq!(channel.receiver.json(&["channel", "close", "earn"])["state"], "closing");
     channel.network.mine(1);
@@ -241,7 +246,8 @@ fn a_closing_with_low_fee_is_sped_up() {
     crowd.pay(30, 80);
     let closing = channel.receiver.text(&["channel", "status", "earn"]);
     let (_, command) = closing.split_once("  wallet --wallet ").expect(&closing);
-    let words: Vec<&str> = command.lines().next().unwrap().split(' ').collect();
+    let words = tally_testing::shell_words(command.lines().next().unwrap());
+    let words = Vec::from_iter(words.iter().map(String::as_str));
     assert_eq!(words[0], channel.receiver.file.to_str().unwrap());
     channel.receiver.json(&[&words[1..], &["--yes"]].concat());
     assert_eq!(slow(), Value::Null, "all together pay enough");

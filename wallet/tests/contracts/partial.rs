@@ -1,6 +1,7 @@
 //! Payments of several signers, and of an heir.
 
 use serde_json::{Value, json};
+use tally_testing::port::ClosedPort;
 
 use super::support::{Network, Person, TALLY};
 
@@ -43,7 +44,8 @@ fn two_of_three_sign_offline_in_any_order() {
         let made = bob.path("new.partial");
         bob.json(&["partial", "create", &to, amount, "--from", "family", "--output", &made, "--memo", "roof"]);
         // Signing needs no node.
-        let offline = ["--rpc", "http://127.0.0.1:9"];
+        let closed = ClosedPort::hold();
+        let offline = ["--rpc", &closed.url()];
         let sign = |person: &Person, from: &str, to: &str| {
             let signed = ["partial", "sign", from, "--yes", "--output", to];
             person.json(&[&signed[..], &offline].concat())
@@ -108,7 +110,8 @@ fn an_offline_wallet_signs_for_a_watching_one() {
     let bob = network.wallet("bob");
     watching.json(&["partial", "create", &bob.address(), "12.5", "--output", &made]);
     assert!(watching.error(1, &["partial", "sign", &made, "--yes"]).contains("is watch-only"));
-    let offline = ["--rpc", "http://127.0.0.1:9"];
+    let closed = ClosedPort::hold();
+    let offline = ["--rpc", &closed.url()];
     let seen = cold.json(&[&["partial", "sign", &made, "--yes", "--output", &signed][..], &offline].concat());
     let own = seen["outputs"].as_array().unwrap().iter().filter(|output| output["label"] == "this wallet").count();
     assert_eq!((own, &seen["complete"]), (1, &json!(true)), "the change is recognised: {seen}");

@@ -1,9 +1,7 @@
 //! The first session of a new user: everything by questions in a terminal, without environment variables or optional arguments.
 
-use std::process::Command;
-
 use serde_json::Value;
-use tally_launch::without_settings;
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 use super::support::{Network, TALLY};
@@ -19,8 +17,8 @@ impl Machine {
     }
 
     fn start(&self, arguments: &[&str]) -> Terminal {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
-        without_settings(&mut command).env("HOME", self.0.path()).current_dir(self.0.path()).args(arguments);
+        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
+        command.env("HOME", self.0.path()).current_dir(self.0.path()).args(arguments);
         Terminal::start(&command)
     }
 

@@ -6,13 +6,14 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::{NodeProcess, without_settings};
+use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::FeeRate;
 use tally_rpc::client::{Client, Timeouts};
 use tally_rpc::testing::mine_above;
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 use super::terminal::Terminal;
@@ -31,8 +32,7 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 /// Starts the node of the network in `directory`. Returns its URL as well.
 fn run_node(directory: &Path) -> (NodeProcess, String, Client) {
     let data = directory.join("node");
-    let program = tally_testing::programs::path_of("node");
-    let mut command = tally_launch::run(Command::new(program), directory.join("network.toml"), &data);
+    let mut command = tally_launch::run(tally_testing::node::program(), directory.join("network.toml"), &data);
     command.args(["--log", "warn", "--no-persist-mempool"]);
     let mut node = NodeProcess::start(command, &data, &directory.join("node.log")).unwrap();
     let file = node.wait_until_ready(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
@@ -158,8 +158,8 @@ fn ended(command: &mut Command) -> Ended {
 
 impl Person {
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
-        without_settings(&mut command).env("HOME", &self.directory).current_dir(&self.directory);
+        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
+        command.env("HOME", &self.directory).current_dir(&self.directory);
         command.arg("--wallet").arg(&self.file).args(arguments).stdin(Stdio::null());
         command
     }
@@ -196,13 +196,8 @@ impl Person {
     #[cfg(unix)]
     pub fn run_on_full_disk(&self, arguments: &[&str]) -> Ended {
         let wallet = self.command(arguments);
-        let mut command = Command::new("sh");
-        // Otherwise signal 25, for files that are too large, would end the program.
-        command
-            .args(["-c", r#"trap "" 25; ulimit -f 0; exec "$0" "$@""#])
-            .arg(wallet.get_program())
-            .args(wallet.get_args());
-        command.env_clear().envs(wallet.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        let mut command = tally_testing::unix::with_file_limit(0, wallet.get_program());
+        command.args(wallet.get_args()).env("HOME", &self.directory);
         ended(command.current_dir(&self.directory).stdin(Stdio::null()))
     }
 

@@ -4,6 +4,9 @@ use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
 use serde_json::Value;
+use tally_testing::port::ClosedPort;
+use tally_testing::skip;
+use tally_wallet::files::failpoint;
 use tally_wallet::files::replace::FileLock;
 use tally_wallet::files::wallet_file::Closed;
 
@@ -104,6 +107,10 @@ fn a_swap_pays_both_sides() {
 
 #[test]
 fn a_claim_pays_no_address_of_an_invoice() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let swap = Swap::agree();
     swap.alice_next();
     swap.first.mine(1);
@@ -136,7 +143,8 @@ fn both_sides_go_on_by_themselves() {
     // One of Alice's nodes cannot be reached at first.
     let settings = swap.alice[1].path("alice.toml");
     let right = std::fs::read_to_string(&settings).unwrap();
-    std::fs::write(&settings, right.replace("http://127.0.0.1:", "http://127.0.0.1:1/")).unwrap();
+    let closed = ClosedPort::hold();
+    std::fs::write(&settings, right.replace("http://127.0.0.1:", &format!("{}/", closed.url()))).unwrap();
     let states = [swap.state(0), swap.state(1)];
     let mut alice = follow(&swap.alice[0], &states[0]);
     let mut said = BufReader::new(alice.stderr.take().unwrap()).lines();
@@ -244,6 +252,10 @@ fn who_looks_late_outbids_a_refund_that_waits() {
 
 #[test]
 fn killed_at_every_write_it_pays_once() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     for point in ["file.half", "file.done"] {
         let swap = Swap::agree();
         let state = swap.state(0);
@@ -282,6 +294,10 @@ fn a_swap_whose_payment_was_cancelled_is_over() {
 
 #[test]
 fn a_forgotten_payment_is_not_sent_too_late() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let swap = Swap::agree();
     let (alice, state) = (&swap.alice[0], swap.state(0));
     let remembers_payment = || {

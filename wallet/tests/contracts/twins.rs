@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::Value;
+use tally_process::shell;
 
 use super::channel::Channel;
 use super::crowd::Crowd;
@@ -80,7 +81,7 @@ fn every_look_finds_the_rest_of_a_channel() {
         let policies = wallet.json(&["policy", "list"]);
         let rest = policies.as_array().unwrap().iter().find(|policy| policy["confirmed"].as_u64() > Some(8 * TALLY));
         let name = rest.expect(&found.stdout)["name"].as_str().unwrap();
-        let command = format!("wallet --wallet {} send ADDRESS max --from {name}", wallet.file.display());
+        let command = format!("wallet --wallet {} send ADDRESS max --from {name}", shell::word(&wallet.file));
         assert!(found.stderr.contains(&command), "{found:?}");
         wallet.json(&["send", &wallet.address(), "max", "--from", name, "--yes", "--dry-run"]);
     }

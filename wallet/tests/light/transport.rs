@@ -1,13 +1,15 @@
 //! The program against peers behind real connections.
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use serde_json::{Value, json};
 use tally_launch::socks::{Guests, SocksServer};
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
+use tally_testing::isolated;
+use tally_testing::port::ClosedPort;
 use tally_wallet::events::EventSink;
 use tally_wallet::keys::Keychain;
 use tally_wallet::sources::light::chain::HeaderChain;
@@ -22,8 +24,8 @@ use super::server::serve;
 const A_LIFETIME: u32 = 70 * 365 * 86_400;
 
 fn wallet(directory: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_wallet"));
-    command.env_remove("TALLY_PASSPHRASE").env("HOME", directory).current_dir(directory);
+    let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
+    command.env("HOME", directory).current_dir(directory);
     command.args(["--wallet", "w", "--json"]).args(arguments).output().unwrap()
 }
 
@@ -247,7 +249,8 @@ fn the_owner_hears_of_a_single_peer() {
         String::from_utf8(output.stderr).unwrap()
     };
     assert!(told(&behind).starts_with("warning: everything after block 12 comes from a single peer"));
-    assert!(told("127.0.0.1:1").starts_with("warning: only one peer could be asked"));
+    let closed = ClosedPort::hold();
+    assert!(told(&closed.address.to_string()).starts_with("warning: only one peer could be asked"));
     assert_eq!(told(&serve(TestPeer::new(&chain)).0.to_string()), "");
 }
 
@@ -263,7 +266,8 @@ fn useless_peers_are_named() {
         assert!(output.status.code() == Some(code) && text.contains(part), "{text}");
     };
     fails(&format!("{}@{address}", "ab".repeat(32)), 5, "as its address says");
-    fails("127.0.0.1:1", 5, "cannot be reached");
+    let closed = ClosedPort::hold();
+    fails(&closed.address.to_string(), 5, "cannot be reached");
     fails("not a peer", 2, "is not an address");
     let other = wallet(directory.path(), &["balance", "--network", "devnet", "--light", &address.to_string()]);
     assert_eq!(other.status.code(), Some(5), "{other:?}");

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, ChildStderr, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
-use tally_process::home::TESTNET_VARIABLE;
+use tally_testing::isolated;
 use tally_testing::unix::{Signal, send_signal};
 
 /// Far more than anything takes. A test that waits this long has failed.
@@ -19,10 +19,8 @@ pub struct Miner {
 }
 
 pub fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_miner"));
-    command.args(args).env_remove("MINER_RPC_PASSWORD").env_remove("MINER_STRATUM_PASSWORD");
-    // This directory has no testnet. Otherwise the miner would find the one that a developer runs in the clone.
-    command.env(TESTNET_VARIABLE, env!("CARGO_MANIFEST_DIR"));
+    let mut command = isolated::command(env!("CARGO_BIN_EXE_miner"));
+    command.args(args);
     command
 }
 

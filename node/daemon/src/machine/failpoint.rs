@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use tally_process::system::{UNREADABLE, kill_self};
 
-const IS_ACTIVE: bool = cfg!(any(debug_assertions, feature = "failpoints"));
+pub const IS_ACTIVE: bool = cfg!(any(debug_assertions, feature = "failpoints"));
 
 pub const VARIABLE: &str = "TALLY_FAILPOINTS";
 

@@ -8,13 +8,14 @@ use mdns_sd::{ResolvedService, ServiceInfo};
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
+use tally_testing::port::ClosedPort;
 #[cfg(target_os = "linux")]
 use tally_wire::Services;
 use tally_wire::identity::{NodeId, NodeKey};
 use tally_wire::peer_address::Target;
 use tally_wire::{Message, encode_frame};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -208,9 +209,8 @@ async fn a_queue_that_drains_is_told_of() {
 
 #[tokio::test]
 async fn a_call_to_nobody_fails() {
-    let free = TcpListener::bind(local()).await.unwrap();
-    let address = free.local_addr().unwrap();
-    drop(free);
+    let closed = ClosedPort::hold();
+    let address = closed.address;
     let (caller, mut inbox) = transport(None);
     tokio::spawn(dial(caller, address.into(), TCP));
     match next(&mut inbox).await {

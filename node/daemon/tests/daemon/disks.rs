@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use serde_json::Value;
+use tally_node::machine::failpoint;
 use tally_node::store::index::Engine;
 use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, program, stderr};
+use tally_testing::skip;
 use tempfile::TempDir;
 
 use super::repair::{FAILPOINTS, copy, mine};
@@ -50,6 +52,10 @@ pub fn assert_stops_for(place: &Place, name: &str, file: &Path) {
 
 #[test]
 fn a_reindex_keeps_the_disk_and_the_engine() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     for engine in Engine::ALL {
         let place = Place::new(&params());
         stopped_node(&place, engine);
@@ -74,6 +80,10 @@ fn a_reindex_keeps_the_disk_and_the_engine() {
 
 #[test]
 fn a_killed_start_from_scratch_is_finished() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let tip = stopped_node(&place, Engine::Redb);
 
@@ -161,6 +171,10 @@ fn a_new_directory_names_its_circular_link() {
 
 #[test]
 fn unreadable_blocks_are_not_cut_off() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let tip = stopped_node(&place, Engine::Fjall);
     let blocks = place.data_dir("node").join("blocks/blocks-00000.dat");
@@ -183,7 +197,6 @@ fn all_below(path: &Path) -> Vec<PathBuf> {
     entries.flat_map(|entry| all_below(&entry.unwrap().path())).chain([path.to_owned()]).collect()
 }
 
-/// Only root can run this test.
 #[test]
 fn root_leaves_all_files_to_their_owner() {
     const SERVICE: u32 = 4321;
@@ -195,9 +208,14 @@ fn root_leaves_all_files_to_their_owner() {
     let data_dir = place.data_dir("node");
     let give_away = |path: &PathBuf| chown(path, Some(SERVICE), Some(SERVICE));
     if !cfg!(target_os = "linux") || all_below(&data_dir).iter().try_for_each(give_away).is_err() {
-        return;
+        return skip::even_in_ci("only root can run it, on Linux");
     }
     fs::set_permissions(place.directory.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    let real_path = place.directory.path().canonicalize().unwrap();
+    if let Some(closed) = real_path.ancestors().find(|folder| folder.metadata().unwrap().mode() & 0o001 == 0) {
+        return skip::because(format_args!("another user must be able to enter {}", closed.display()));
+    }
+
     let assert_owned = |what: &str| {
         let roots: Vec<_> =
             all_below(&data_dir).into_iter().filter(|path| path.metadata().unwrap().uid() != SERVICE).collect();

@@ -10,6 +10,7 @@ use tally_primitives::encode;
 use tally_primitives::transaction::Transaction;
 use tally_rpc::auth;
 use tally_testing::node::{DEADLINE, Place, TestNode, cookie};
+use tally_testing::port::ClosedPort;
 
 /// Sends bytes, and reads until the server closes the connection.
 pub fn exchange(address: SocketAddr, request: impl AsRef<[u8]>) -> String {
@@ -85,9 +86,10 @@ fn a_user_can_replace_the_cookie() {
 fn a_stopped_node_is_named_by_its_own_port() {
     let place = Place::new(&params());
     std::fs::create_dir_all(place.data_dir("node")).unwrap();
-    std::fs::write(place.data_dir("node").join("node.toml"), "rpc-listen = '127.0.0.1:1'\n").unwrap();
+    let closed = ClosedPort::hold();
+    std::fs::write(place.data_dir("node").join("node.toml"), format!("rpc-listen = '{}'\n", closed.address)).unwrap();
     let answer = place.offline("rpc", "node", &["getblockcount"]);
-    assert!(String::from_utf8_lossy(&answer.stderr).contains("http://127.0.0.1:1: "), "{answer:?}");
+    assert!(String::from_utf8_lossy(&answer.stderr).contains(&format!("{}: ", closed.url())), "{answer:?}");
 }
 
 #[test]

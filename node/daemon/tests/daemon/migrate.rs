@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node::store::index::{Engine, IndexBatch, Table};
 use tally_node::store::records::{self, HistoryRow, LockTag, META_KEY, Meta, TAG_KEY_KEY, TagKey};
 use tally_node_core::testing::{allocations, lock_of, params, pay_on, rich_key};
@@ -14,6 +15,7 @@ use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_process::system::{End, signal};
 use tally_testing::node::{DEADLINE, Place, TestNode, program, somebody, stderr, wait_for};
+use tally_testing::skip;
 
 use super::repair::{FAILPOINTS, copy};
 
@@ -113,6 +115,10 @@ fn an_old_index_is_converted_on_every_engine() {
 
 #[test]
 fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     for engine in Engine::ALL {
         let place = Place::new(&params());
         let expected = old_directory(&place, engine);
@@ -171,6 +177,10 @@ fn a_check_leaves_an_old_index_as_it_is() {
 
 #[test]
 fn a_failed_conversion_says_if_it_was_a_copy() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     old_directory(&place, Engine::Fjall);
 
@@ -201,6 +211,10 @@ fn damage_in_an_old_index_is_found() {
 
 #[test]
 fn a_converting_node_is_starting_and_shows_progress() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     old_directory(&place, Engine::Fjall);
     let ask = || place.offline("rpc", "old", &["getblockcount"]);
@@ -218,6 +232,10 @@ fn a_converting_node_is_starting_and_shows_progress() {
 
 #[test]
 fn an_interrupted_check_leaves_no_copy() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     old_directory(&place, Engine::Fjall);
     let temporary = place.data_dir("temporary");

@@ -5,11 +5,13 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_rpc::client::ClientError;
 use tally_testing::node::{Place, TestNode, in_shell, program, run, somebody, stderr, wait_for};
+use tally_testing::skip;
 
 use super::repair::FAILPOINTS;
 
@@ -61,6 +63,10 @@ fn a_stop_during_a_call_is_clean() {
 
 #[test]
 fn a_stop_does_not_wait_for_the_index() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let mut node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "undo.sync.before=hang@3")]);
     let client = node.new_client();

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::mpsc;
 
@@ -10,32 +10,7 @@ use serde_json::json;
 use tally_launch::socks::{Guests, SocksServer};
 use tally_node_core::testing::params;
 use tally_testing::node::{DEADLINE, Place, TestNode, program, wait_for};
-use tokio::net::TcpSocket;
-use tokio::runtime::Runtime;
-
-/// An address on this machine that refuses connections, and that no other program can take. `listen` opens it.
-struct Closed {
-    runtime: Runtime,
-    socket: TcpSocket,
-    address: SocketAddr,
-}
-
-impl Closed {
-    fn new() -> Self {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let socket = TcpSocket::new_v4().unwrap();
-        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-        let address = socket.local_addr().unwrap();
-        Self { runtime, socket, address }
-    }
-
-    fn listen(self) -> TcpListener {
-        let _inside = self.runtime.enter();
-        let listener = self.socket.listen(16).unwrap().into_std().unwrap();
-        listener.set_nonblocking(false).unwrap();
-        listener
-    }
-}
+use tally_testing::port::ClosedPort;
 
 /// Waits until this text is in the log at least that many times. Returns the log.
 fn wait_for_log(node: &TestNode, text: &str, times: usize) -> String {
@@ -46,7 +21,7 @@ fn wait_for_log(node: &TestNode, text: &str, times: usize) -> String {
 fn a_missing_proxy_is_reported_once() {
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);
-    let closed = Closed::new();
+    let closed = ClosedPort::hold();
     // A name is looked up with each connection.
     let proxy = format!("localhost:{}", closed.address.port());
     let node = place.start("node", &["--proxy", &proxy, "--connect", "node.example:7"]);
@@ -161,7 +136,7 @@ fn nodes_hear_of_onion_services_and_call_them() {
 #[test]
 fn a_missing_tor_is_reported_once() {
     let place = Place::new(&params());
-    let (nobody, proxy) = (Closed::new(), SocksServer::start(&[]).unwrap().address.to_string());
+    let (nobody, proxy) = (ClosedPort::hold(), SocksServer::start(&[]).unwrap().address.to_string());
     let control = nobody.address.to_string();
     let node = place.start("node", &["--proxy", &proxy, "--onion", "--tor-control", &control]);
     let log = wait_for_log(&node, "still no onion service", 2);

@@ -1,9 +1,11 @@
 //! Nodes that delete old blocks: what they report, what they can serve, and how they recover.
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
+use tally_testing::skip;
 
 use super::disks::assert_stops_for;
 use super::repair::{FAILPOINTS, mine, spoil};
@@ -127,6 +129,10 @@ fn without_its_index_it_waits_for_the_operator() {
 
 #[test]
 fn damage_while_running_stops_a_pruned_node() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let (_full, pruned) = pair(&place);
     assert_eq!(pruned.stop(), Some(0));

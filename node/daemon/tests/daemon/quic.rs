@@ -7,6 +7,7 @@ use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
 use tally_testing::node::{Place, TestNode, stderr, wait_for, wait_for_tip};
+use tally_testing::port::ClosedPort;
 
 fn id_of(node: &TestNode) -> String {
     node.call("getnetworkinfo", &[])["node_id"].as_str().unwrap().to_owned()
@@ -90,9 +91,11 @@ fn an_unknown_identity_is_explained() {
 #[test]
 fn an_unreachable_address_is_explained() {
     let place = Place::new(&params());
-    let node = place.start("node", &["--connect", "127.0.0.1:1"]);
-    wait_for("the reason", || node.log().contains("cannot reach 127.0.0.1:1: ").then_some(()));
-    assert!(!node.log().contains("127.0.0.1:1: 127.0.0.1:1"), "{}", node.log());
+    let closed = ClosedPort::hold();
+    let address = closed.address.to_string();
+    let node = place.start("node", &["--connect", &address]);
+    wait_for("the reason", || node.log().contains(&format!("cannot reach {address}: ")).then_some(()));
+    assert!(!node.log().contains(&format!("{address}: {address}")), "{}", node.log());
 }
 
 /// The UDP sockets of a process, by the system's own list.
@@ -115,8 +118,9 @@ fn some_settings_open_no_udp_port() {
         let usual = place.start("usual", &[]);
         wait_for("a UDP port", || (udp_sockets(&usual) > 0).then_some(()));
     }
-    for option in [["--max-inbound", "0"], ["--plaintext-peers", "true"], ["--proxy", "127.0.0.1:1"], ["--quic", "off"]]
-    {
+    let closed = ClosedPort::hold();
+    let proxy = closed.address.to_string();
+    for option in [["--max-inbound", "0"], ["--plaintext-peers", "true"], ["--proxy", &proxy], ["--quic", "off"]] {
         let node = place.start("node", &option);
         #[cfg(target_os = "linux")]
         assert_eq!(udp_sockets(&node), 0, "{option:?}");
@@ -125,7 +129,7 @@ fn some_settings_open_no_udp_port() {
         let refused = place.offline("run", "node", &[option[0], option[1], "--connect", &id]);
         assert!(stderr(&refused).contains(&format!("has no address, and {}", option[0])), "{}", stderr(&refused));
     }
-    let refused = place.offline("run", "node", &["--quic", "prefer", "--proxy", "127.0.0.1:1"]);
+    let refused = place.offline("run", "node", &["--quic", "prefer", "--proxy", &proxy]);
     assert!(stderr(&refused).contains("UDP would pass beside the proxy"), "{}", stderr(&refused));
     let refused = place.offline("run", "node", &["--connect", &id[1..]]);
     assert!(stderr(&refused).contains("64 hexadecimal digits are needed"), "{}", stderr(&refused));

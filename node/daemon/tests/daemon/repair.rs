@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
 use tally_primitives::encode;
@@ -14,8 +15,9 @@ use tally_primitives::params::Params;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR};
 use tally_testing::node::{Place, TestNode, program, somebody, stderr, wait_for, wait_for_tip};
+use tally_testing::skip;
 
-pub const FAILPOINTS: &str = tally_node::machine::failpoint::VARIABLE;
+pub const FAILPOINTS: &str = failpoint::VARIABLE;
 
 /// The log message when a node begins to repair itself. Calls may fail shortly before that, or not at all if the repair
 /// is quick.
@@ -30,6 +32,10 @@ pub fn mine(node: &TestNode) -> Result<BlockHash, ClientError> {
 
 #[test]
 fn a_running_node_repairs_its_store() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let (peer, other) = (place.start("peer", &[]), place.start("other", &[]));
     let listen = peer.listen();
@@ -69,6 +75,10 @@ fn a_running_node_repairs_its_store() {
 /// The mempool survives the repair.
 #[test]
 fn the_mempool_survives_a_repair() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, "index.commit.before=damage@8")]);
     let payment = pay_on(&params(), &allocations(&params())[0], 5_000);
@@ -96,6 +106,10 @@ fn the_mempool_survives_a_repair() {
 /// Repeated damage means that the machine is broken.
 #[test]
 fn a_node_that_repairs_itself_in_vain_stops() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let points = [6, 36, 66, 96].map(|visit| format!("index.commit.before=damage@{visit}")).join(",");
     let mut node = TestNode::start_with(&place, "node", &[], &[(FAILPOINTS, &points)]);
@@ -207,6 +221,10 @@ fn check_drops_a_damaged_block_for_download() {
 /// An unreadable disk sector means lost data; the node still runs and starts.
 #[test]
 fn an_unreadable_block_is_downloaded_again() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let listen = peer.listen();
@@ -234,6 +252,10 @@ fn an_unreadable_block_is_downloaded_again() {
 /// A full disk is not damage: the node stops and says so, and continues when there is room.
 #[test]
 fn a_full_disk_loses_no_blocks() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let points = ["blocks.append.before", "blocks.sync.before", "undo.append.half", "index.commit.before"];
     let inside = ["fjall", "redb", "sled"].map(|engine| (engine, "index.commit.inside"));
     for (engine, point) in points.map(|point| ("fjall", point)).into_iter().chain(inside) {

@@ -3,9 +3,11 @@
 use std::fs;
 
 use serde_json::json;
+use tally_node::machine::failpoint;
 use tally_node_core::testing::{allocations, outputs_of, params, pay_on, split};
 use tally_primitives::transaction::Transaction;
 use tally_testing::node::{Place, TestNode, another, program, stderr, wait_for, wait_for_tip};
+use tally_testing::skip;
 
 use super::kept::{send, waiting};
 
@@ -49,6 +51,10 @@ fn assert_catches_up(node: &TestNode, peer: &TestNode) {
 
 #[test]
 fn a_slow_disk_survives_sync_reorg_and_reindex() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     peer.generate(100);
@@ -68,6 +74,10 @@ fn a_slow_disk_survives_sync_reorg_and_reindex() {
 
 #[test]
 fn a_node_goes_on_after_its_disk_stalls() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);
     let flag = place.directory.path().join("stalled");

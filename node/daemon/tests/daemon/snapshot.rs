@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node::store::index::Engine;
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::coins::CoinFigures;
@@ -12,6 +13,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_testing::node::{Place, TestNode, another, program, somebody, stderr, wait_for, wait_for_tip};
+use tally_testing::skip;
 
 use super::disks::{assert_stops_for, move_to_own_disk};
 use super::prune::PRUNED;
@@ -214,6 +216,10 @@ fn assert_is_complete(node: &TestNode) {
 /// The second store ends at its verdict, and nobody else may have the blocks since then.
 #[test]
 fn a_takeover_keeps_new_blocks_and_disks() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     full.kill();
@@ -310,6 +316,10 @@ fn a_takeover_waits_for_a_damaged_block() {
 /// No peer may have the later blocks.
 #[test]
 fn a_node_keeps_blocks_that_it_cannot_move() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
     let tip = loaded.tip();
@@ -336,7 +346,8 @@ fn without_a_verdict_the_second_store_replaces_nothing() {
     std::fs::write(&mark, "a test").unwrap();
 
     assert_stops_for(&place, "loaded", &mark);
-    let output = place.offline_of("snapshot", "write", "loaded", &["/nonexistent/file"]);
+    let file = place.directory.path().join("second.snapshot");
+    let output = place.offline_of("snapshot", "write", "loaded", &[file.to_str().unwrap()]);
     let text = stderr(&output);
     assert!(output.status.code() == Some(1) && text.contains("from a snapshot"), "{text}");
 
@@ -346,6 +357,10 @@ fn without_a_verdict_the_second_store_replaces_nothing() {
 
 #[test]
 fn a_damaged_new_block_costs_only_its_descendants() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let file = stopped_full_node(&place);
     write(&place, &file);
@@ -375,6 +390,10 @@ fn a_damaged_new_block_costs_only_its_descendants() {
 
 #[test]
 fn damage_while_running_triggers_the_replacement() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     // Long after the history was verified.
     let (full, loaded) = verified(&place, &[(FAILPOINTS, "index.commit.before=damage@250")]);

@@ -83,7 +83,9 @@ fn a_new_tip_is_told_at_once_and_better_fees_after_a_moment() {
     let old = miner.find(&miner.block_target());
     let tip = *node.generate(1).last().unwrap();
     let mut parent = *tip.as_bytes();
-    parent.chunks_exact_mut(4).for_each(<[u8]>::reverse);
+    for word in parent.as_chunks_mut::<4>().0 {
+        word.reverse();
+    }
     let job = miner.wait_for_job(|job| job[1] == json!(hex::encode(parent)));
     assert_eq!(job[8], json!(true));
     assert_eq!(code(&miner.submit(&old)), 21);
@@ -266,11 +268,14 @@ fn one_address_gets_only_its_share() {
     Miner::connect(&node).subscribe();
 }
 
+/// Only Linux has all of 127.0.0.0/8.
+#[cfg(target_os = "linux")]
 #[test]
 fn many_addresses_share_the_connection_slots() {
-    if !super::has_many_loopback_addresses() || tally_process::system::raise_open_files(4_096).is_some() {
-        return eprintln!("skipped: this test needs all of 127.0.0.0/8, and 4,096 open files");
+    if let Some(limit) = tally_process::system::raise_open_files(4_096) {
+        return tally_testing::skip::because(format_args!("it needs 4,096 open files, and the limit is {limit}"));
     }
+
     let place = Place::new(&params());
     let node = start(&place, &["--payout", &somebody().to_string()]);
     let address = node.file.stratum.unwrap();

@@ -4,10 +4,12 @@ use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_testing::node::{Place, TestNode, in_shell, stderr, wait_for};
+use tally_testing::skip;
 
 use super::repair::{DAMAGED, FAILPOINTS, copy, mine};
 
@@ -58,6 +60,10 @@ fn a_node_runs_in_a_deleted_working_directory() {
 
 #[test]
 fn a_panic_over_sound_files_stops_the_node() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let inside = ["fjall", "redb", "sled"].map(|engine| (engine, "index.commit.inside"));
     for (engine, point) in inside.into_iter().chain([("fjall", "index.commit.after")]) {
         let place = Place::new(&params());
@@ -81,6 +87,10 @@ fn a_panic_over_sound_files_stops_the_node() {
 /// The start commits the blocks that it finds.
 #[test]
 fn only_a_repeated_panic_leads_to_a_rebuild() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let tip = killed_with_blocks_ahead(&place, &["--index-engine", "redb"], 1)[0];
     let panics = |count: usize| vec!["index.commit.inside=panic"; count].join(",");
@@ -112,6 +122,10 @@ fn unsynced_files(data_dir: &Path, before: &Path, kind: &str) -> Vec<Unsynced> {
 /// The power fails in the start after a kill: before each sync of a file, or else right after the first commit.
 #[test]
 fn a_power_cut_after_a_kill_spares_the_index() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     killed_with_blocks_ahead(&place, &SMALL_FILES, 90);
     let before = place.data_dir("before");
@@ -155,6 +169,10 @@ fn check_names_a_broken_rule_after_a_kill() {
 
 #[test]
 fn a_killed_first_start_leaves_no_damage() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let place = Place::new(&params());
     let assert_sound = |name: &str| {
         let checked = place.offline("check", name, &[]);

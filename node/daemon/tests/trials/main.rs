@@ -36,6 +36,9 @@ use std::time::Instant;
 
 use clap::Parser;
 use serde::Serialize;
+use tally_node::machine::failpoint;
+use tally_testing::harness::HarnessOptions;
+use tally_testing::skip;
 
 /// The number of trials in a full run: they take a minute or two.
 const KILLS: u32 = 50;
@@ -50,8 +53,8 @@ const AT_A_TIME: usize = 3;
 
 #[derive(Debug, Parser)]
 struct Args {
-    /// `kills`, `flips` or `files`; all by default. `cargo test` passes its filter here.
-    filter: Vec<String>,
+    #[command(flatten)]
+    harness: HarnessOptions,
     /// How often the program is killed
     #[arg(long, value_name = "N")]
     kills: Option<u32>,
@@ -70,26 +73,6 @@ struct Args {
     /// Print JSON
     #[arg(long)]
     json: bool,
-    /// Only list the tests, as `cargo test -- --list` does
-    #[arg(long)]
-    list: bool,
-    /// An option of `cargo test` without effect here.
-    #[arg(long, hide = true)]
-    nocapture: bool,
-    #[arg(long, short, hide = true)]
-    quiet: bool,
-    #[arg(long, hide = true)]
-    ignored: bool,
-    #[arg(long, hide = true)]
-    include_ignored: bool,
-    #[arg(long, hide = true)]
-    exact: bool,
-    #[arg(long, hide = true)]
-    test_threads: Option<u32>,
-    #[arg(long, hide = true)]
-    format: Option<String>,
-    #[arg(long, hide = true)]
-    skip: Vec<String>,
 }
 
 /// The outcome of one trial.
@@ -128,15 +111,14 @@ struct Failure {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    if args.list {
-        println!("kills: test\nflips: test\nfiles: test");
-        return ExitCode::SUCCESS;
+    let mut chosen = args.harness.choose(&["kills", "flips", "files"]);
+    if chosen.contains(&"kills") && !failpoint::IS_ACTIVE {
+        skip::because("the trial `kills` needs failpoints, which a build with --release does not have");
+        chosen.retain(|name| *name != "kills");
     }
+
     let all = args.kills.is_none() && args.flips.is_none() && args.files.is_none();
-    let wanted = |name: &str| {
-        let named = args.filter.is_empty() || args.filter.iter().any(|filter| name.contains(filter.as_str()));
-        named && !args.ignored && !args.skip.iter().any(|skip| name.contains(skip.as_str()))
-    };
+    let wanted = |name: &str| chosen.contains(&name);
     let mut sound = true;
     if let Some(count) = args.kills.or(all.then(|| tally_testing::rounds(KILLS))).filter(|_| wanted("kills")) {
         let stage = kills::Stage::new();

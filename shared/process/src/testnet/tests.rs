@@ -12,7 +12,7 @@ fn make(dir: &Path) -> LocalTestnet {
 
 #[test]
 fn the_nearest_own_directory_wins() {
-    let root = tempfile::tempdir().unwrap();
+    let root = tally_testing::isolated::directory_below_no_testnet();
     let far = make(&root.path().join("testnet-data")).dir;
     let near = make(&root.path().join("clone/testnet/data")).dir;
     let start = root.path().join("clone/docs/src");

@@ -1,5 +1,6 @@
-use clap::{CommandFactory, Parser};
+use clap::CommandFactory;
 use tally_net::routers::Router;
+use tally_testing::isolated;
 
 use super::{Args, Command, parse_hash_rate};
 
@@ -22,21 +23,21 @@ fn hash_rates() {
 #[test]
 fn nodes_are_1_to_30() {
     for (nodes, good) in [("0", false), ("1", true), ("30", true), ("31", false), ("x", false)] {
-        assert_eq!(Args::try_parse_from(["testnet", "up", "--nodes", nodes]).is_ok(), good, "{nodes}");
+        assert_eq!(isolated::parse::<Args>(["testnet", "up", "--nodes", nodes]).is_ok(), good, "{nodes}");
     }
 }
 
 #[test]
 fn a_number_names_a_node() {
     for node in ["2", "node-2"] {
-        let args = Args::try_parse_from(["testnet", "kill", node]).expect("good arguments");
+        let args = isolated::parse::<Args>(["testnet", "kill", node]).expect("good arguments");
         assert!(matches!(args.command, Command::Kill(kill) if kill.node == "node-2"), "{node}");
     }
 }
 
 #[test]
 fn a_port_alone_is_an_address() {
-    let args = Args::try_parse_from(["testnet", "up", "--web", "8080"]).expect("good arguments");
+    let args = isolated::parse::<Args>(["testnet", "up", "--web", "8080"]).expect("good arguments");
     let here = "127.0.0.1:0".parse().expect("an address");
     let Command::Up(up) = args.command else { panic!("another command") };
     assert_eq!(up.web.map(|web| web.or(here).to_string()).as_deref(), Some("127.0.0.1:8080"));
@@ -44,14 +45,14 @@ fn a_port_alone_is_an_address() {
 
 #[test]
 fn down_reset_means_down_delete() {
-    let args = Args::try_parse_from(["testnet", "down", "--reset"]).expect("good arguments");
+    let args = isolated::parse::<Args>(["testnet", "down", "--reset"]).expect("good arguments");
     assert!(matches!(args.command, Command::Down(down) if down.delete));
 }
 
 #[test]
 fn an_empty_kind_of_router_is_named() {
     const KINDS: &str = "none, cone, address, port, symmetric, masquerade";
-    let up = |routers: &str| Args::try_parse_from(["testnet", "up", "--routers", routers]);
+    let up = |routers: &str| isolated::parse::<Args>(["testnet", "up", "--routers", routers]);
     for routers in ["cone,,port", "cone,", ",cone"] {
         let error = up(routers).expect_err("an empty kind").to_string();
         assert!(error.contains("one of the kinds is empty") && error.contains(KINDS), "{error}");
@@ -64,6 +65,6 @@ fn an_empty_kind_of_router_is_named() {
 
 #[test]
 fn join_shows_an_address_of_a_class() {
-    let error = Args::try_parse_from(["testnet", "join", "room 7"]).expect_err("not an address").to_string();
+    let error = isolated::parse::<Args>(["testnet", "join", "room 7"]).expect_err("not an address").to_string();
     assert!(error.contains("that the lecturer shows") && error.contains(":8080/join"), "{error}");
 }

@@ -1,9 +1,17 @@
-//! Changes its own process, and then becomes another program. macOS has neither `setsid` nor `prlimit`.
+//! Changes its own process, and then becomes another program. Not every machine has `setsid`, `setpriv` and `prlimit`.
 //!
 //! | command | effect |
 //! |---|---|
 //! | `test-launcher session PROGRAM…` | a new session. If standard input is a terminal, it controls the session |
 //! | `test-launcher file-limit BYTES PROGRAM…` | no file can grow beyond this size |
+//! | `test-launcher no-threads PROGRAM…` | on Linux, it can start no thread or process |
+
+// These dependencies only choose features (see `Cargo.toml`), and Cargo warns of one that no target names. In the library,
+// this line would make every test link them.
+use {
+    argon2 as _, axum as _, bip32 as _, bip39 as _, chacha20poly1305 as _, fjall as _, flate2 as _, foldhash as _,
+    mdns_sd as _, proptest as _, quinn as _, sled as _, tally_wire as _, tracing_subscriber as _, zeroize as _,
+};
 
 #[cfg(unix)]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -18,7 +26,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let bytes = Some(next()?.to_string_lossy().parse()?);
             setrlimit(Resource::Fsize, Rlimit { current: bytes, maximum: bytes })?;
         }
-        _ => return Err("the first argument must be `session` or `file-limit`".into()),
+        #[cfg(target_os = "linux")]
+        Some("no-threads") => {
+            leave_root()?;
+            setrlimit(Resource::Nproc, Rlimit { current: Some(1), maximum: Some(1) })?;
+        }
+        _ => return Err("the first argument must be `session`, `file-limit` or `no-threads`".into()),
     }
 
     let program = next()?;
@@ -39,6 +52,25 @@ fn begin_session() -> std::io::Result<()> {
         rustix::process::ioctl_tiocsctty(stdin())?;
     }
     Ok(())
+}
+
+/// The limit of threads does not apply to root, so root becomes the user `nobody`. It keeps its right to all files:
+/// the build and the test's directory may be closed to other users.
+#[cfg(target_os = "linux")]
+fn leave_root() -> std::io::Result<()> {
+    use rustix::process::{Uid, geteuid};
+    use rustix::thread::{self, CapabilitySet, CapabilitySets};
+
+    if !geteuid().is_root() {
+        return Ok(());
+    }
+
+    thread::set_keep_capabilities(true)?;
+    thread::set_thread_uid(Uid::from_raw(65_534))?;
+
+    let files = CapabilitySet::DAC_OVERRIDE;
+    thread::set_capabilities(None, CapabilitySets { effective: files, permitted: files, inheritable: files })?;
+    Ok(thread::configure_capability_in_ambient_set(files, true)?)
 }
 
 #[cfg(not(unix))]

@@ -5,6 +5,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 use tally_system::python;
+use tally_testing::isolated;
 use tally_testing::programs::folder_with;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/against-core");
@@ -14,7 +15,7 @@ const STAND_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/benches/stand
 fn against_core(rival: &str, version: &str, arguments: &[&str]) -> Output {
     // The script finds `twins` beside the node.
     let node = folder_with(&["node", "twins"]).join("node");
-    let mut command = Command::new(python());
+    let mut command = isolated::command(python());
     command.args(["-B", SCRIPT, rival, "--node"]).arg(node).args(arguments).env("STAND_IN_VERSION", version);
     command.output().unwrap()
 }

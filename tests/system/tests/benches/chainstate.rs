@@ -4,11 +4,12 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+use tally_testing::isolated;
 use tally_testing::programs::path_of;
 use tempfile::TempDir;
 
 fn run(node: &Path, cache: &TempDir, more: &[&str]) -> Value {
-    let mut command = Command::new(path_of("chainstate"));
+    let mut command = isolated::command(path_of("chainstate"));
     command.arg("--node").arg(node).arg("--cache-dir").arg(cache.path());
     command.args(["--inputs", "60", "--inputs-per-block", "20", "--coins", "100"]);
     let output = command
@@ -52,7 +53,7 @@ fn everything_is_measured_and_nothing_is_lost() {
 
 #[test]
 fn a_missing_node_is_named() {
-    let output = Command::new(path_of("chainstate")).args(["--node", "/nowhere/node"]).output().unwrap();
+    let output = isolated::command(path_of("chainstate")).args(["--node", "/nowhere/node"]).output().unwrap();
     assert!(!output.status.success());
     assert!(String::from_utf8_lossy(&output.stderr).contains("/nowhere/node"));
 }

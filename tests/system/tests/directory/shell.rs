@@ -9,6 +9,7 @@ use std::{env, fs};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
 use tempfile::TempDir;
 
 pub const UP: &str = "testnet up --detach --nodes 2 --hashrate 0 --made-for 1k";
@@ -44,7 +45,7 @@ impl Shell {
         let named = env::var_os("TALLY_PROGRAM").map(PathBuf::from);
         let program = named.unwrap_or_else(|| tally_testing::programs::path_of("tally"));
 
-        let temporary = tempfile::tempdir().unwrap();
+        let temporary = directory_below_no_testnet();
         let root = temporary.path().canonicalize().unwrap();
         let home = root.join("home");
         let project = root.join("project");
@@ -59,9 +60,8 @@ impl Shell {
     }
 
     pub fn command(&self, program: &Path, dir: &Path) -> Command {
-        let mut command = Command::new(program);
-        command.env_clear().env("HOME", &self.home).env("LANG", "C.UTF-8").env("PATH", env::var_os("PATH").unwrap());
-        command.current_dir(dir).stdin(Stdio::null()).process_group(0);
+        let mut command = command_with_search(program, &self.home);
+        command.env("LANG", "C.UTF-8").current_dir(dir).stdin(Stdio::null()).process_group(0);
         command
     }
 

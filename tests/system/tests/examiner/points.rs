@@ -11,6 +11,7 @@ use tally_examiner::examine;
 use tally_examiner::report::{Answer, Result as Outcome};
 use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
+use tally_testing::isolated;
 
 const NODE: &str = include_str!("../../../../testnet/examiner/student/node.py");
 
@@ -32,9 +33,9 @@ fn examine_program(
     let (node, testnet) = (our_node(), our_node().with_file_name("testnet"));
     let setup = Setup {
         given: Given::Program(program.into_iter().collect()),
-        node: Box::new(move || process::Command::new(&node)),
+        node: Box::new(move || isolated::command(&node)),
         guard: Box::new(move || {
-            let mut guard = process::Command::new(&testnet);
+            let mut guard = isolated::command(&testnet);
             guard.args(["examine", "--guard", "--"]);
             guard
         }),
@@ -144,7 +145,7 @@ fn mistakes_are_found() {
         ((*other).to_owned(), *text, (*other).to_owned(), questions)
     });
     // CI has more time than somebody who tries the tests once.
-    let step = if env::var_os("CI").is_some() { 1 } else { 6 };
+    let step = if tally_testing::is_ci() { 1 } else { 6 };
     let waiting = Mutex::new(missing.chain(others).step_by(step));
     let missed = Mutex::new(Vec::new());
     thread::scope(|scope| {

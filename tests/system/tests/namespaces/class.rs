@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use tally_launch::relay::RelayProcess;
-use tally_launch::without_settings;
 use tally_net::routers::{Home, Internet, Router};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::node_file::NodeFile;
 use tally_system::network::{Background, Net, outcome, programs, start_relay, testnet, until};
+use tally_testing::isolated;
 
 use super::{or_skip, together};
 
@@ -85,8 +85,8 @@ impl Student {
 
     #[track_caller]
     fn wallet(&self, arguments: &[&str]) -> Value {
-        let mut command = Command::new(programs().join("wallet"));
-        without_settings(&mut command).arg("--wallet").arg(self.dir.join("my.wallet")).arg("--json").args(arguments);
+        let mut command = isolated::command(programs().join("wallet"));
+        command.arg("--wallet").arg(self.dir.join("my.wallet")).arg("--json").args(arguments);
         let (code, said, error) = self.home.computer.inside(|| outcome(&mut command)).unwrap();
         assert_eq!(code, 0, "{arguments:?}: {error}");
         serde_json::from_str(&said).unwrap()

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::{NodeProcess, without_settings};
+use tally_launch::NodeProcess;
 use tally_net::routers::{Door, Namespace};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
@@ -18,6 +18,7 @@ use tally_primitives::transaction::{Input, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, Timeouts};
 use tally_system::network::{programs, until};
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 /// Coins of the genesis block.
@@ -75,8 +76,8 @@ impl Node {
         let (directory, rpc) = (TempDir::new().unwrap(), Door::open(namespace, 0).unwrap());
         let [network_file, data, log] = ["network.toml", "node", "log"].map(|name| directory.path().join(name));
         std::fs::write(&network_file, NETWORK.to_toml()).unwrap();
-        let mut command = Command::new(programs.join("node"));
-        without_settings(&mut command).args(["run", "--listen", "0.0.0.0:0", "--max-outbound", "0"]).args(arguments);
+        let mut command = isolated::command(programs.join("node"));
+        command.args(["run", "--listen", "0.0.0.0:0", "--max-outbound", "0"]).args(arguments);
         command.arg("--rpc-listen").arg(rpc.address.to_string());
         command.arg("--network").arg(&network_file).arg("--data-dir").arg(&data);
         let mut process = namespace.inside(|| NodeProcess::start(command, &data, &log)).unwrap().unwrap();

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
 use serde_json::Value;
-use tally_launch::without_settings;
 use tally_net::routers::{Home, Internet, MEMORY_SECONDS, Router};
 use tally_system::network::{outcome, programs, until};
+use tally_testing::isolated;
 
 use super::computer::{Node, measured, payment};
 use super::{alone, or_skip, together};
@@ -171,8 +171,8 @@ fn a_light_wallet_calls_a_home_by_identity() {
     let [_caller, house] = town.neighbours(Router::Cone, Router::Port);
     let (home, directory) = (town.internet.add_home(Router::Port).unwrap(), tempfile::tempdir().unwrap());
     let wallet = |arguments: &[&str]| -> Result<Value, String> {
-        let mut command = Command::new(programs().join("wallet"));
-        without_settings(&mut command).arg("--wallet").arg(directory.path().join("wallet"));
+        let mut command = isolated::command(programs().join("wallet"));
+        command.arg("--wallet").arg(directory.path().join("wallet"));
         command.arg("--network").arg(&house.node.network_file).arg("--json").args(arguments);
         let (code, said, error) = home.computer.inside(|| outcome(&mut command)).unwrap();
         if code == 0 { Ok(serde_json::from_str(&said).unwrap()) } else { Err(error) }

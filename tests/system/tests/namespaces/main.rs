@@ -32,5 +32,5 @@ fn together() -> RwLockReadGuard<'static, ()> {
 
 /// Says why this machine cannot run a test.
 fn or_skip<T>(made: Result<T, impl Display>) -> Option<T> {
-    made.inspect_err(|why| eprintln!("\n*** SKIPPED: {why}\n")).ok()
+    made.inspect_err(|why| tally_testing::skip::because(why)).ok()
 }

@@ -13,6 +13,7 @@ use tally_primitives::params::Params;
 use tally_sim::network::{Latency, Network};
 use tally_sim::world::{World, WorldConfig};
 use tally_system::network::{programs, until};
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 use super::line::{Line, Quality};
@@ -85,9 +86,8 @@ impl Net {
 
     /// A command that runs the node program in a host's namespace.
     fn inside(&self, host: usize) -> Command {
-        let mut command = Command::new("nsenter");
+        let mut command = isolated::command("nsenter");
         command.arg(format!("--net={}", self.hosts[host].path())).arg(programs().join("node"));
-        tally_net::network::programs::without_settings(&mut command);
         command
     }
 

@@ -13,6 +13,7 @@ use tally_phone::view::{Catch, Fraud};
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::units::Amount;
 use tally_system::network::{Net, PATIENCE, outcome, programs, start_relay, testnet, until};
+use tally_testing::isolated;
 use tally_tls::certificate::CertificateFiles;
 use tungstenite::{Message, WebSocket};
 
@@ -154,8 +155,7 @@ fn opens_in_wallet(class: &Class, tab: &Tab) {
     std::fs::write(&words, tab.words()).expect("a file");
     let node = &class.net.report["nodes"][0];
     let wallet = |arguments: &[&str]| {
-        let mut command = Command::new(programs().join("wallet"));
-        tally_net::network::programs::without_settings(&mut command);
+        let mut command = isolated::command(programs().join("wallet"));
         command.arg("--wallet").arg(class.net.layout.wallet("of-phone")).args(arguments);
         command.args([
             "--rpc",

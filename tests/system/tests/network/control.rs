@@ -9,6 +9,7 @@ use tally_net::nodes::processes::{End, our_processes, signal};
 use tally_primitives::hash::BlockHash;
 use tally_room::access::ControlFile;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
+use tally_testing::isolated;
 
 /// A network without miners: all blocks are made on demand.
 const ON_DEMAND: [&str; 6] = ["--nodes", "4", "--hashrate", "0", "--spacing", "1"];
@@ -312,7 +313,7 @@ fn refusals_have_exit_codes_and_reasons() {
 
     // After an error, a script would try again and pay twice.
     let script = "exec \"$0\" pay 1 --dir \"$1\" > /dev/full";
-    let mut pay = Command::new("sh");
+    let mut pay = isolated::command("sh");
     let (code, _, stderr) = outcome(pay.args(["-c", script]).arg(programs().join("testnet")).arg(dir.path()));
     assert!(code == 0 && stderr.contains("paid 1 TALLY to "), "{stderr}");
 }

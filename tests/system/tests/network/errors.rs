@@ -9,6 +9,7 @@ use std::process::Command;
 use tally_net::files::Layout;
 use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Net, nodes, outcome, programs, testnet};
+use tally_testing::isolated;
 
 /// Runs a command that must fail without starting a process. Returns its exit code and its error.
 #[track_caller]
@@ -91,7 +92,7 @@ fn a_missing_program() {
     for (present, missing) in [(&[][..], "node"), (&[("node", &*node)], "wallet")] {
         let (bin, dir) = (bin(present), tempfile::tempdir().expect("a directory"));
         let net = dir.path().join("net");
-        let (code, error) = refused(Command::new(bin.path().join("testnet")).arg("up"), &net);
+        let (code, error) = refused(isolated::command(bin.path().join("testnet")).arg("up"), &net);
         assert!(!net.exists(), "a directory without a network is left");
         assert_eq!(code, 1);
         assert!(error.starts_with(&format!("error: the program `{missing}` is missing: ")), "{error}");
@@ -109,7 +110,7 @@ fn a_node_that_does_not_start() {
     fs::remove_file(tally_net::files::Layout::open(Some(dir.path())).expect("a network").build()).expect("removed");
     fs::write(dir.path().join("script"), "echo 'error: the disk is full' >&2; exit 1").expect("written");
     let (code, error) =
-        refused(Command::new(bin.path().join("testnet")).args(["up", "--json", "--nodes", "2"]), dir.path());
+        refused(isolated::command(bin.path().join("testnet")).args(["up", "--json", "--nodes", "2"]), dir.path());
     assert_eq!(code, 1);
     let end = " ended with exit code 1; its log ends with: error: the disk is full";
     assert!(error.starts_with("error: node-") && error.ends_with(end), "{error}");

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use tally_net::network::programs::without_settings;
 use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
+use tally_testing::isolated;
 
 fn down(dir: &Path, arguments: &[&str]) -> Command {
     let mut command = testnet(["down", "--json", "--dir"]);
@@ -44,9 +44,8 @@ fn the_next_up_continues_the_chain() {
     );
     assert_eq!(net.ended().0, 0);
     assert_nothing_is_left(&layout);
-    let mut balance = Command::new(programs().join("wallet"));
+    let mut balance = isolated::command(programs().join("wallet"));
     balance.arg("--wallet").arg(layout.wallet("alice")).arg("balance");
-    without_settings(&mut balance);
     let (code, _, stderr) = outcome(&mut balance);
     assert!(code == 5 && stderr.contains("is stopped\nhint: start it again with `testnet up"), "{stderr}");
 
@@ -87,10 +86,9 @@ fn ignores_hangups(pid: u64) -> bool {
 fn under_nohup_up_survives_its_terminal() {
     let dir = tempfile::tempdir().expect("a directory");
     let full = std::fs::File::options().write(true).open("/dev/full").expect("there is one");
-    let mut command = Command::new("sh");
+    let mut command = isolated::command("sh");
     command.args(["-c", "trap '' HUP; exec \"$0\" \"$@\""]).arg(programs().join("testnet"));
     command.args(["up", "--nodes", "1", "--hashrate", "0", "--dir"]).arg(dir.path());
-    without_settings(&mut command);
     command.stdin(Stdio::null()).stdout(full.try_clone().expect("copied")).stderr(full);
     let mut up = Background(command.spawn().expect("it starts"));
     let node = until("a node that answers, though nobody reads that", || {
@@ -143,9 +141,9 @@ fn plain_output_is_a_table_and_commands_that_work() {
     assert!(page.starts_with("  http://127.0.0.1:"), "{stdout}");
     // Runs the payment and mines it in a shell, after the network is started again.
     let net = Net::up(dir.path(), &[]);
-    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", &format!("{} --yes", commands[0])]));
+    let (code, stdout, stderr) = outcome(isolated::command("sh").args(["-c", &format!("{} --yes", commands[0])]));
     assert!(code == 0 && stdout.contains("12.50000000  bob"), "{stdout}{stderr}");
-    let (code, stdout, stderr) = outcome(Command::new("sh").args(["-c", commands[1]]));
+    let (code, stdout, stderr) = outcome(isolated::command("sh").args(["-c", commands[1]]));
     assert!(code == 0 && stdout.contains(" mined "), "{stdout}{stderr}");
     // The control room has its old address and token, so an open page finds it again.
     let web = net.report["web"].as_str().expect("a URL");
@@ -158,9 +156,8 @@ fn a_dumb_terminal_gets_plain_lines() {
     let dir = tempfile::tempdir().expect("a directory");
     for (kind, is_redrawn) in [("xterm", true), ("dumb", false)] {
         let up = format!("'{}' up --nodes 1 --hashrate 0 --for 0 --dir net", programs().join("testnet").display());
-        let mut command = Command::new("script");
+        let mut command = isolated::command("script");
         command.args(["--quiet", "--return", "--command", &up, "/dev/null"]).current_dir(dir.path()).env("TERM", kind);
-        without_settings(command.env_remove("NO_COLOR"));
         let (code, stdout, stderr) = outcome(&mut command);
         assert_eq!(code, 0, "{stdout}{stderr}");
         assert!(stdout.contains("1 node is at block 0."), "{stdout}");

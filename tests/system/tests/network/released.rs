@@ -12,6 +12,7 @@ use tally_launch::NodeProcess;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::{Client, Timeouts};
 use tally_system::network::{Background, Net, nodes, programs, until};
+use tally_testing::isolated;
 
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -24,7 +25,7 @@ struct Released {
 
 /// Starts a node that has these peers.
 fn start(program: &Path, network: &Path, data_dir: &Path, peers: &[SocketAddr]) -> (NodeProcess, Client) {
-    let mut command = tally_launch::run(Command::new(program), network, data_dir);
+    let mut command = tally_launch::run(isolated::command(program), network, data_dir);
     for peer in peers {
         command.args(["--connect", &peer.to_string()]);
     }
@@ -89,7 +90,7 @@ impl Mixed {
         let report = &nodes(&self.net.report)[0];
         for old in &self.released {
             let height = client.block_count().expect("an answer");
-            let mut command = Command::new(old.folder.join("miner"));
+            let mut command = isolated::command(old.folder.join("miner"));
             command.args(["run", "--rpc", report["rpc"].as_str().expect("a URL"), "--address", &self.miner]);
             command.args(["--threads", "1", "--cookie", report["cookie"].as_str().expect("a path")]);
             command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());

@@ -8,8 +8,8 @@ use std::process::Command;
 use flate2::read::GzDecoder;
 use serde_json::Value;
 use tally_net::network::Settings;
-use tally_net::network::programs::without_settings;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
+use tally_testing::isolated;
 use tar::{Archive, Builder, Header};
 
 /// Slows a link, mines 5 blocks, lets alice pay bob, and separates the last node. No miner works, so everything stays as it is.
@@ -150,9 +150,9 @@ fn channels_and_other_wallets_go_on() {
     let dir = tempfile::tempdir().expect("a directory");
     let (old, new, file) = (dir.path().join("old"), dir.path().join("new"), dir.path().join("lesson.tar.gz"));
     let wallet = |net: &Path, person: &str, words: &[&str]| {
-        let mut command = Command::new(programs().join("wallet"));
+        let mut command = isolated::command(programs().join("wallet"));
         command.arg("--wallet").arg(net.join(format!("{person}.wallet"))).args(words).current_dir(net);
-        let (code, stdout, stderr) = outcome(without_settings(&mut command));
+        let (code, stdout, stderr) = outcome(&mut command);
         assert_eq!(code, 0, "{words:?}: {stderr}");
         stdout
     };

@@ -10,12 +10,12 @@ use serde_json::json;
 use tally_launch::socks::{Request, SocksServer};
 use tally_node_core::testing::params;
 use tally_system::require;
+use tally_testing::isolated;
 use tally_testing::node::{Place, TestNode, program, wait_for, wait_for_tip};
 
 /// The node's program, with a recorder that writes to this file.
 fn recorded(trace: &Path) -> Command {
-    let mut command = Command::new(require(&["strace"], "strace"));
-    tally_launch::without_settings(&mut command);
+    let mut command = isolated::command(require(&["strace"], "strace"));
     // With `-D` the recorder is the node's child: the test knows the node by its own process id.
     command.args(["-D", "-f", "-qq", "-e", "trace=network", "-o"]).arg(trace).arg(program().get_program());
     command

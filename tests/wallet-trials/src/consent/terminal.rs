@@ -2,12 +2,13 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::thread::{self, JoinHandle};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tally_primitives::hash::Txid;
+use tally_testing::isolated;
 
 use super::options::CommandLine;
 
@@ -30,8 +31,8 @@ pub struct Printed {
 impl Process {
     /// `home` is also the working directory.
     pub fn start(program: &Path, home: &Path, line: &CommandLine) -> Process {
-        let mut command = Command::new(program);
-        command.args(&line.0).env_clear().env("HOME", home).current_dir(home);
+        let mut command = isolated::command(program);
+        command.args(&line.0).env("HOME", home).current_dir(home);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
 
         let mut child = command.spawn().expect("the program starts");

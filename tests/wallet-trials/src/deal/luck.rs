@@ -1,5 +1,6 @@
 //! Trouble with single commands.
 
+use tally_testing::port::ClosedPort;
 use tally_wallet::files::failpoint;
 
 use crate::numbers::Numbers;
@@ -8,9 +9,6 @@ use crate::world::{WalletId, World};
 
 /// One command in this many has trouble, and never two in a row: the next one must be enough.
 const TROUBLE: u32 = 6;
-
-/// Nothing listens there.
-const NO_NODE: &str = "http://127.0.0.1:1";
 
 /// The trouble of one person.
 #[derive(Debug)]
@@ -31,7 +29,8 @@ impl Luck {
             return world.run(wallet, arguments);
         }
         if self.numbers.once_in(3) {
-            return world.run(wallet, &[arguments, &["--rpc", NO_NODE]].concat());
+            let closed = ClosedPort::hold();
+            return world.run(wallet, &[arguments, &["--rpc", &closed.url()]].concat());
         }
         world.crash = Some((self.numbers.choose(&failpoint::NAMES), 1 + self.numbers.below(3)));
         world.run(wallet, arguments)

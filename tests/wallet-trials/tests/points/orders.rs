@@ -3,11 +3,13 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use tally_testing::skip;
 use tally_trials::border::{Break, Fault};
 use tally_trials::ledger::Ledger;
 use tally_trials::node::nobody;
 use tally_trials::view::list;
 use tally_trials::world::{Light, WalletId, World};
+use tally_wallet::files::failpoint;
 
 use crate::support::{TALLY, assert_sound, entry, pay, world};
 
@@ -82,6 +84,10 @@ fn a_cancellation_outbids_what_the_node_has() {
 
 #[test]
 fn a_killed_send_is_repeated_once() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice, ..) = world();
     for (number, crash) in (0..).zip([("payment.written", 1), ("payment.sent", 1), ("file.done", 2)]) {
         world.ok(alice, &["balance"]);
@@ -97,6 +103,10 @@ fn a_killed_send_is_repeated_once() {
 
 #[test]
 fn again_repeats_only_its_own_unreported_order() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice, ..) = world();
     let send = ["send", &shop(0), "1"];
     let first = pay(&mut world, alice, &send);
@@ -294,7 +304,8 @@ fn two_attempts_that_end_together_get_one_advice() {
     pay(&mut world, copy, &["cancel", &first]);
     let notices = world.run(alice, &["balance"]).notices;
     assert_eq!(notices.len(), 2, "{notices:?}");
-    assert_eq!(notices.iter().filter(|notice| notice.contains("alice retry 1-")).count(), 1, "{notices:?}");
+    let retry = format!("{} retry 1-", world.advised_start("alice"));
+    assert_eq!(notices.iter().filter(|notice| notice.contains(&retry)).count(), 1, "{notices:?}");
 }
 
 #[test]
@@ -337,6 +348,10 @@ fn purposes_that_look_the_same_are_one() {
 
 #[test]
 fn a_killed_table_keeps_its_labels() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice) = one_coin();
     let file = world.path("wages.csv");
     fs::write(&file, format!("address,invoice,amount,label\n{},417,2,Bob Berg\n", shop(0))).unwrap();
@@ -350,6 +365,10 @@ fn a_killed_table_keeps_its_labels() {
 
 #[test]
 fn light_mode_does_not_call_a_confirmed_payment_refused() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice, _, bob) = world();
     world.light = Light::Always;
     let to_bob = world.address(bob);
@@ -392,6 +411,10 @@ fn a_closing_without_an_answer_must_be_repeated() {
 
 #[test]
 fn max_repeats_only_from_the_same_source() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice) = one_coin();
     let savings = world.ok(alice, &["policy", "add", "savings", "me and older(1 blocks)", "--yes"]);
     pay(&mut world, alice, &["send", savings["address"].as_str().unwrap(), "5"]);

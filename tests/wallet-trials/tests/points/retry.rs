@@ -232,5 +232,5 @@ fn a_sweep_advises_for_the_swept_wallet() {
 
     let swept = world.path("alice");
     let said = world.run(world.bob(), &["sweep", "--from-wallet", &swept, "--yes"]);
-    assert!(said.notices[0].contains(&format!("`wallet --wallet {swept} retry 1-")), "{said:?}");
+    assert!(said.notices[0].contains(&format!("`{} retry 1-", world.advised_start("alice"))), "{said:?}");
 }

@@ -1,10 +1,12 @@
 //! A payment that is lost and comes back, or that its payer replaces, exists twice for the wallet.
 
 use serde_json::{Value, json};
+use tally_testing::skip;
 use tally_trials::deal::swap::agree;
 use tally_trials::node::nobody;
 use tally_trials::view::list;
 use tally_trials::world::{WalletId, World};
+use tally_wallet::files::failpoint;
 
 use crate::support::{TALLY, assert_sound, confirmed, entry, pay, world};
 
@@ -27,7 +29,8 @@ fn lose_the_rent(world: &mut World, (alice, bob): (WalletId, WalletId), income: 
     pay(world, bob, &["cancel", income]);
     world.mine(1);
     let said = world.run(alice, &["balance"]);
-    assert!(said.notices.iter().any(|notice| notice.contains(&format!("alice cancel {rent}`"))), "{said:?}");
+    let cancel = format!("`{} cancel {rent}`", world.advised_start("alice"));
+    assert!(said.notices.iter().any(|notice| notice.contains(&cancel)), "{said:?}");
     world.node.call("getbestblockhash", &[])
 }
 
@@ -128,6 +131,10 @@ fn a_freeze_survives_reorganisation_and_bump() {
 /// Two machines that have not heard of each other's payment.
 #[test]
 fn copies_that_pay_at_once_make_a_double_spend() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let (mut world, alice, copy, _) = world();
     let shop = nobody(1).to_string();
     let meanwhile = shop.clone();
@@ -167,6 +174,10 @@ fn a_swap_says_that_its_payments_coin_is_gone() {
 /// The copy pays between the decision and the payment, from the change of which the second payment could be made.
 #[test]
 fn copies_of_a_swap_pay_once() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
     let mut worlds = World::pair(6);
     let (alice, bob) = (worlds[0].alice(), worlds[0].bob());
     worlds[0].fund(alice, 1);

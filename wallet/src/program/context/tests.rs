@@ -1,8 +1,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Parser;
 use tally_primitives::params::Params;
+use tally_testing::isolated;
 
 use super::{Config, ConfigError, Context, ContextError, RpcEntry, endpoint, is_this_machine, typed_nodes};
 use crate::program::Notices;
@@ -123,7 +123,7 @@ fn an_empty_setting_counts_as_unset() {
 
 fn parse(arguments: &[&str]) -> Arguments {
     let program_and_arguments = ["wallet"].iter().chain(arguments).chain(&["balance"]);
-    Arguments::try_parse_from(program_and_arguments).unwrap()
+    isolated::parse::<Arguments>(program_and_arguments).unwrap()
 }
 
 fn entry(url: &str, cookie: Option<&str>) -> RpcEntry {

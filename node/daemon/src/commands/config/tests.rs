@@ -4,10 +4,10 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use clap::Parser;
 use tally_node_core::chain::signatures::Verification;
 use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_primitives::params::Params;
+use tally_testing::isolated;
 use tally_wire::peer_address::PeerAddress;
 use tempfile::TempDir;
 
@@ -72,7 +72,7 @@ fn a_link_to_a_missing_disk_is_no_missing_file() {
 fn resolve(directory: &Path, arguments: &[&str]) -> Result<Config, CommandError> {
     let directory = directory.display().to_string();
     let fixed = ["node", "--data-dir", &directory, "--network", "devnet"];
-    let cli = Cli::try_parse_from(fixed.iter().chain(arguments)).unwrap();
+    let cli = isolated::parse::<Cli>(fixed.iter().chain(arguments)).unwrap();
     Config::resolve(&cli.run)
 }
 
@@ -188,7 +188,7 @@ fn payments_are_delayed_where_blocks_are_slow() {
     let trickle = |network: &str, more: &[&str]| {
         let data = directory.path().display().to_string();
         let fixed = ["node", "--data-dir", &data, "--network", network];
-        let node = Config::resolve(&Cli::try_parse_from(fixed.iter().chain(more)).unwrap().run).unwrap().node;
+        let node = Config::resolve(&isolated::parse::<Cli>(fixed.iter().chain(more)).unwrap().run).unwrap().node;
         (node.trickle_mean_ms, node.trickle_inbound_mean_ms.unwrap())
     };
     assert_eq!(trickle("mainnet", &[]), (2_000, 5_000));
@@ -272,7 +272,7 @@ fn paths_start_from_the_configuration_files_directory() {
     std::fs::write(directory.path().join("network.toml"), params.to_toml()).unwrap();
     let path = directory.path().join("other.toml");
     std::fs::write(&path, "network = 'network.toml'\ndata-dir = 'data'\n").unwrap();
-    let cli = Cli::try_parse_from(["node", "--config", &path.display().to_string()]).unwrap();
+    let cli = isolated::parse::<Cli>(["node", "--config", &path.display().to_string()]).unwrap();
     let config = Config::resolve(&cli.run).unwrap();
     assert_eq!(config.location.params.name, "classroom");
     assert_eq!(config.location.data_dir(), directory.path().join("data"));
@@ -328,7 +328,7 @@ fn miners_without_an_address_pay_the_nodes() {
 #[test]
 fn unknown_networks_are_named() {
     for (name, part) in [("mainnett", "mainnett"), ("/nonexistent/n.toml", "/nonexistent/n.toml")] {
-        let cli = Cli::try_parse_from(["node", "--network", name]).unwrap();
+        let cli = isolated::parse::<Cli>(["node", "--network", name]).unwrap();
         let error = Config::resolve(&cli.run).unwrap_err();
         assert_eq!(error.code, exit_code::USAGE);
         assert!(error.message.contains(part), "{}", error.message);
@@ -339,9 +339,9 @@ fn unknown_networks_are_named() {
 fn run_is_the_default_command() {
     use clap::CommandFactory;
     Cli::command().debug_assert();
-    let cli = Cli::try_parse_from(["node", "run", "--network", "devnet"]).unwrap();
+    let cli = isolated::parse::<Cli>(["node", "run", "--network", "devnet"]).unwrap();
     assert!(matches!(cli.command, Some(crate::commands::Command::Run(_))));
-    assert!(Cli::try_parse_from(["node", "--network", "devnet", "check"]).is_err());
+    assert!(isolated::parse::<Cli>(["node", "--network", "devnet", "check"]).is_err());
 }
 
 #[test]

@@ -1,11 +1,11 @@
-use clap::Parser;
+use tally_testing::isolated;
 
 use super::AttackArgs;
 use crate::commands::{Args, Command};
 
 fn parse(arguments: &[&str]) -> Result<AttackArgs, String> {
     let words = ["testnet", "attack"].iter().chain(arguments);
-    match Args::try_parse_from(words).map_err(|error| error.to_string())?.command {
+    match isolated::parse::<Args>(words).map_err(|error| error.to_string())?.command {
         Command::Attack(args) => Ok(args),
         other => Err(format!("{other:?}")),
     }

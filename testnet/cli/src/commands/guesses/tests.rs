@@ -1,4 +1,4 @@
-use clap::Parser;
+use tally_testing::isolated;
 
 use super::meant;
 use crate::commands::Args;
@@ -13,9 +13,9 @@ fn wrong_commands_lead_to_valid_ones() {
         ("stop 2", "testnet kill 2"),
         ("split", "testnet partition node-1 node-2"),
     ] {
-        assert!(Args::try_parse_from(format!("testnet {typed}").split(' ')).is_err(), "{typed}");
+        assert!(isolated::parse::<Args>(format!("testnet {typed}").split(' ')).is_err(), "{typed}");
         assert_eq!(meant(&Vec::from_iter(typed.split(' '))).as_deref(), Some(right));
-        assert!(Args::try_parse_from(right.split(' ')).is_ok(), "{right}");
+        assert!(isolated::parse::<Args>(right.split(' ')).is_ok(), "{right}");
     }
     assert_eq!(meant(&["pay", "5", "--wrong"]), None);
 }

@@ -1,5 +1,5 @@
-use clap::Parser;
 use tally_stage::room::missions::MISSIONS;
+use tally_testing::isolated;
 
 use super::commands;
 use crate::commands::{Args, Command};
@@ -10,17 +10,17 @@ fn every_mission_has_commands_that_exist() {
         assert_eq!(commands(mission.name).is_empty(), mission.is_simulated, "{}", mission.name);
         for command in commands(mission.name) {
             let words = ["testnet"].into_iter().chain(command.split(' '));
-            assert!(Args::try_parse_from(words).is_ok(), "{command}");
+            assert!(isolated::parse::<Args>(words).is_ok(), "{command}");
         }
     }
 }
 
 #[test]
 fn names_may_have_hyphens() {
-    let args = Args::try_parse_from(["testnet", "mission", "lasting-fork", "--language", "de_AT"]).expect("good");
+    let args = isolated::parse::<Args>(["testnet", "mission", "lasting-fork", "--language", "de_AT"]).expect("good");
     let Command::Mission(mission) = args.command else { panic!("another command") };
     assert_eq!((mission.name, mission.language().code), (Some("lasting_fork"), "de"));
     for wrong in [&["gold"][..], &["--hint"], &["pay", "--language", "x"]] {
-        assert!(Args::try_parse_from([&["testnet", "mission"], wrong].concat()).is_err(), "{wrong:?}");
+        assert!(isolated::parse::<Args>([&["testnet", "mission"], wrong].concat()).is_err(), "{wrong:?}");
     }
 }

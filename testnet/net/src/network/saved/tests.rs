@@ -4,6 +4,7 @@ use std::path::Path;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use tally_process::shell;
 use tar::{Builder, EntryType, Header};
 
 use super::{Conditions, FORMAT, HEAD, belongs, date, may_be_contract, refuse_to_replace, refuse_unless_empty, unpack};
@@ -146,7 +147,7 @@ fn other_archives_are_explained() {
     let layout = Layout::create(Some(&net)).expect("made");
     let refused = || unpack(&file, &layout, || Ok(())).expect_err("no saved network").to_string();
     fs::create_dir(&file).expect("made");
-    assert!(refused().contains(&format!("tar -czf lesson.tar.gz -C {} .", file.display())), "{}", refused());
+    assert!(refused().contains(&format!("tar -czf lesson.tar.gz -C {} .", shell::word(&file))), "{}", refused());
     fs::remove_dir(&file).expect("removed");
     fs::write(&file, "PK\u{3}\u{4}").expect("written");
     assert!(refused().contains("zip"), "{}", refused());

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use tally_net::network::programs::without_settings;
 use tally_net::nodes::processes::{End, signal};
 use tally_system::network::{Background, programs, until};
 use tally_system::require;
+use tally_testing::isolated;
 use tempfile::TempDir;
 
 pub struct Lesson {
@@ -22,9 +22,9 @@ impl Lesson {
         let files = tempfile::tempdir().expect("a directory");
         let line = format!(r#"stty cols 80 rows 24; echo $$ >"$FILES/pid"; exec "$TESTNET" attack {options}"#);
 
-        let mut command = Command::new(require(&["script"], "bsdutils"));
-        without_settings(&mut command).args(["--quiet", "--return", "--command", &line, "/dev/null"]);
-        command.current_dir(dir).env("TMPDIR", dir).env("HOME", "/nonexistent");
+        let mut command = isolated::command(require(&["script"], "bsdutils"));
+        command.args(["--quiet", "--return", "--command", &line, "/dev/null"]);
+        command.current_dir(dir).env("TMPDIR", dir);
         command.env("FILES", files.path()).env("TESTNET", programs().join("testnet"));
         command.envs([("SHELL", "/bin/sh"), ("TERM", "xterm"), ("NO_COLOR", "1"), ("LC_ALL", "C.UTF-8")]);
         command.stdin(Stdio::piped()).stdout(File::create(files.path().join("output")).expect("a file"));

@@ -4,8 +4,8 @@ use std::process::Command;
 use std::{env, thread};
 
 use serde_json::Value;
-use tally_net::network::programs::without_settings;
 use tally_system::network::{Background, Net, outcome};
+use tally_testing::isolated;
 use tally_testnet_core::words::counted;
 
 use super::facts::{Facts, assert_says, block_with, number, record};
@@ -15,8 +15,8 @@ fn testnet(arguments: &[&str]) -> Command {
     let Some(tally) = env::var_os("TALLY_PROGRAM") else {
         return tally_system::network::testnet(arguments);
     };
-    let mut command = Command::new(tally);
-    without_settings(&mut command).arg("testnet").args(arguments).env("HOME", "/nonexistent");
+    let mut command = isolated::command(tally);
+    command.arg("testnet").args(arguments);
     command
 }
 

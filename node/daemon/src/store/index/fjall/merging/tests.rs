@@ -1,5 +1,7 @@
 use std::path::Path;
 
+use tally_process::system::raise_open_files;
+use tally_testing::skip;
 use tempfile::TempDir;
 
 use super::{FreeBytes, MAX_RUNS};
@@ -29,6 +31,11 @@ fn table_count(path: &Path) -> usize {
 /// If each commit waited for the postponed merge, this would take half an hour.
 #[test]
 fn merges_wait_for_room_and_commits_go_on() {
+    // All tables are open at once. A node raises its limit in the same way.
+    if let Some(limit) = raise_open_files(1_024) {
+        return skip::because(format_args!("it needs 1,024 open files, and the limit is {limit}"));
+    }
+
     let directory = TempDir::new().unwrap();
     let index = open(directory.path(), ONLY_RUNS, FULL);
     for number in 0..MAX_RUNS {
