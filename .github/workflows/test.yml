@@ -55,6 +55,10 @@ jobs:
       - if: runner.os != 'Windows'
         run: cargo test --workspace
 
+      - name: Run the long tests
+        if: runner.os != 'Windows'
+        run: cargo test --workspace --exclude tally-examples --tests -- --ignored --skip 'corpus::'
+
   lints:
     runs-on: ubuntu-latest
     timeout-minutes: 60

@@ -10,6 +10,7 @@ use crate::support::{EASY, FakeNode, HARD, payout};
 use crate::{run, stratum};
 
 #[test]
+#[ignore = "long"]
 fn the_next_node_replaces_a_lost_one() {
     let first = FakeNode::start(HARD);
     let second = FakeNode::start(HARD);
@@ -32,6 +33,7 @@ fn the_next_node_replaces_a_lost_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_next_pool_replaces_a_lost_one() {
     let first = FakePool::start(SOME);
     let second = FakePool::start(SOME);

@@ -98,6 +98,7 @@ fn ask_and_do_not_read(bench: &mut Bench, peer: PeerId, random: &mut Random, blo
 }
 
 #[test]
+#[ignore = "long"]
 fn a_hostile_peer_costs_little_memory() {
     let _alone = alone();
     let block = testing::params().target_limit().work();

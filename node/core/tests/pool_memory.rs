@@ -68,6 +68,7 @@ fn assert_counted(pool: &Mempool, before: usize, what: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_bound_counts_what_is_allocated() {
     let _alone = alone();
     let mut chain = TestChain::new();

@@ -47,12 +47,25 @@ fn neighbours_of_what_is_right_do_no_harm() {
     }
 }
 
+/// Whether the command line names this tool. `--ignored` alone asks for the long tests, and not for these.
+fn is_named(tool: &str) -> bool {
+    let is_named = std::env::args().skip(1).any(|argument| argument.contains(tool));
+    if !is_named {
+        tally_testing::skip::even_in_ci("it runs only if you name it");
+    }
+    is_named
+}
+
 /// A fuzzer without coverage feedback, for machines that have no other: inputs are changed at random. The variables set
 /// the seconds for each target, and one target instead of all: `TALLY_BLIND=60 TALLY_TARGET=core cargo test -p
 /// tally-node --test daemon corpus::blind -- --ignored --nocapture`.
 #[test]
 #[ignore = "takes as long as it is told to"]
 fn blind() {
+    if !is_named("blind") {
+        return;
+    }
+
     let setting = |name: &str| std::env::var(name).ok();
     let seconds = setting("TALLY_BLIND").and_then(|text| text.parse().ok()).unwrap_or(10);
     let only = setting("TALLY_TARGET").unwrap_or_default();
@@ -102,6 +115,10 @@ fn changed(inputs: &[Vec<u8>], random: &mut Random) -> Vec<u8> {
 #[test]
 #[ignore = "writes into the repository"]
 fn write_the_seeds() {
+    if !is_named("write") {
+        return;
+    }
+
     for (target, _) in TARGETS {
         fs::create_dir_all(folder(target)).unwrap();
         for (number, input) in seeds::of(target).iter().enumerate() {

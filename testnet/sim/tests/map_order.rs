@@ -25,6 +25,7 @@ fn hashes() -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn worlds_do_not_depend_on_map_order() {
     if let Ok(key) = std::env::var(KEY) {
         ids::set_key(key.parse().expect("a number"));
@@ -34,7 +35,7 @@ fn worlds_do_not_depend_on_map_order() {
     let expected = hashes();
     for key in ["1", "77"] {
         let mut again = Command::new(std::env::current_exe().expect("this test has a file"));
-        again.args(["--exact", "map_order::worlds_do_not_depend_on_map_order", "--nocapture"]);
+        again.args(["--exact", "map_order::worlds_do_not_depend_on_map_order", "--ignored", "--nocapture"]);
         let output = again.env(KEY, key).output().expect("it runs again");
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(text.contains(&expected), "key {key}: {text}\ninstead of {expected}");

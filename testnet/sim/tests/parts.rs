@@ -188,6 +188,7 @@ fn a_globe_that_cannot_run_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_globes_events_grow_no_faster_than_its_nodes() {
     let events = |nodes| {
         let report = Globe { nodes, ..GLOBE }.run();

@@ -28,6 +28,7 @@ fn assert_sound(world: &World) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_late_node_downloads_from_several_peers() {
     // Hosts 1 and 2 call host 0; host 3, the late one, calls all of them.
     let links = vec![(1, 0), (2, 0), (3, 0), (3, 1), (3, 2)];

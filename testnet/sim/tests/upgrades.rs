@@ -61,6 +61,7 @@ fn upgrade_at_random(seed: u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn worlds_with_random_upgrades_agree() {
     (0..u64::from(rounds(40))).into_par_iter().for_each(upgrade_at_random);
 }

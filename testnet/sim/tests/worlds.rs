@@ -46,6 +46,7 @@ fn worlds_converge() {
 const REGRESSIONS: &str = include_str!("regression-seeds.txt");
 
 #[test]
+#[ignore = "long"]
 fn worlds_that_failed_once_stay_good() {
     let lines = REGRESSIONS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     let worlds: Vec<(u64, &str)> = lines
@@ -60,6 +61,7 @@ fn worlds_that_failed_once_stay_good() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_same_seed_gives_the_same_world() {
     let repeat = |seed| {
         let first = Scenario::random(seed).run();
@@ -76,6 +78,7 @@ fn the_same_seed_gives_the_same_world() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_summary_depends_on_every_world() {
     let reports: Vec<Report> = (20..24).map(|seed| Scenario::random(seed).run()).collect();
     let good = Summary::of(reports.clone());

@@ -181,6 +181,7 @@ fn mistakes_on_the_command_line_are_explained() {
 }
 
 #[test]
+#[ignore = "long"]
 fn files_without_end_are_refused() {
     let (home, ..) = home();
     // The file takes no room on the disk.

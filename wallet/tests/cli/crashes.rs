@@ -102,6 +102,7 @@ fn saved_labels_survive_crashes() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_is_known_however_the_program_ended() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

@@ -174,6 +174,7 @@ fn the_whole_directory_can_move() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_file_in_use_says_by_whom() {
     let (home, node) = (Home::new(), MockNode::start("lock"));
     let address = home.create("w", &node);

@@ -25,6 +25,7 @@ fn restore(home: &Home, node: &MockNode, name: &str, options: &[&str]) -> Outcom
 }
 
 #[test]
+#[ignore = "long"]
 fn restore_finds_change_of_cancelled_payments() {
     let (home, node, alice, bob) = two_wallets("cancelled");
     for _ in 0..20 {
@@ -47,6 +48,7 @@ fn restore_finds_change_of_cancelled_payments() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_that_never_confirmed_closes_no_gap() {
     let (home, node, _, bob) = two_wallets("gap");
     node.pay(&bob, 10 * TALLY, Some(40), false);

@@ -289,6 +289,7 @@ fn people_read_tally_with_eight_decimals() {
 }
 
 #[test]
+#[ignore = "long"]
 fn ten_thousand_coins_are_no_trouble() {
     let (home, node, alice, bob) = home();
     node.pay_often(&alice, 10_000);
@@ -329,6 +330,7 @@ fn a_merge_is_stored_whole_before_it_leaves() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failed_merge_frees_its_unsent_coins() {
     let (home, node, alice, _) = home();
     node.pay_often(&alice, 660);
@@ -397,6 +399,7 @@ fn advice_follows_the_cause_of_a_refusal() {
 }
 
 #[test]
+#[ignore = "long"]
 fn small_coins_are_merged_before_all_is_sent() {
     let (home, node, alice, bob) = home();
     node.pay_often(&alice, 1_400);

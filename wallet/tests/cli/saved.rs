@@ -16,6 +16,7 @@ const TALLY: u64 = 100_000_000;
 const ABANDON: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
 #[test]
+#[ignore = "long"]
 fn every_saved_form_of_a_file_is_read() {
     let (home, node, alice, bob) = two_wallets("saved");
     node.pay(&alice, 10 * TALLY, Some(40), false);

@@ -31,6 +31,7 @@ fn a_channel_survives_a_bumped_opening() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_receiver_accepts_the_bumped_opening() {
     let channel = Channel::offer("10");
     let Channel { network, payer, receiver } = &channel;

@@ -26,6 +26,7 @@ fn a_claim_outbids_rising_fees() {
 }
 
 #[test]
+#[ignore = "long"]
 fn repeated_looks_raise_the_fee_in_time() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -65,6 +66,7 @@ fn a_claim_does_not_need_the_other_network() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_closing_outbids_rising_fees() {
     let channel = Channel::open();
     channel.pay("3");
@@ -230,6 +232,7 @@ fn a_refund_takes_all_that_was_paid_in() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_passphrase_is_typed_once_for_all_rounds() {
     let channel = Channel::open();
     let passphrase = channel.payer.receive("passphrase", "correct horse");

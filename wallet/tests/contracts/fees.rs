@@ -108,6 +108,7 @@ fn send_pays_for_cheap_parents_and_shows_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_remedy_reaches_the_next_block() {
     let rush = Rush::begin();
 
@@ -169,6 +170,7 @@ fn a_second_child_pays_only_the_rest() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_chain_at_the_default_rate_stays_cheap() {
     let rush = Rush::after(|_, crowd| crowd.pay(3, 900));
 

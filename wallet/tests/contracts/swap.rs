@@ -106,6 +106,7 @@ fn a_swap_pays_both_sides() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_claim_pays_no_address_of_an_invoice() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -136,6 +137,7 @@ fn a_claim_pays_no_address_of_an_invoice() {
 }
 
 #[test]
+#[ignore = "long"]
 fn both_sides_go_on_by_themselves() {
     let swap = Swap::agree();
     let follow =
@@ -207,6 +209,7 @@ fn the_first_payer_is_refunded_without_second_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_second_payer_is_refunded_without_a_claim() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -224,6 +227,7 @@ fn the_second_payer_is_refunded_without_a_claim() {
 }
 
 #[test]
+#[ignore = "long"]
 fn who_looks_late_outbids_a_refund_that_waits() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -251,6 +255,7 @@ fn who_looks_late_outbids_a_refund_that_waits() {
 }
 
 #[test]
+#[ignore = "long"]
 fn killed_at_every_write_it_pays_once() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -293,6 +298,7 @@ fn a_swap_whose_payment_was_cancelled_is_over() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_forgotten_payment_is_not_sent_too_late() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

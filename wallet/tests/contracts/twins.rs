@@ -32,6 +32,7 @@ fn copies_of_a_swap_pay_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_passphrase_does_not_stop_a_swap() {
     let swap = Swap::agree();
     let alice = swap.alice.each_ref();

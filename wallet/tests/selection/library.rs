@@ -133,6 +133,7 @@ fn a_thousand_payments(long_term_rate: u64) -> [[u64; 2]; 2] {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_thousand_payments_cost_no_more_than_bdk() {
     // Only today's fee counts.
     let [our, their] = a_thousand_payments(0);
@@ -167,6 +168,7 @@ fn life(seed: u64, choose: fn(&[Candidate], &Target) -> Option<Choice>) -> u64 {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wallet_s_whole_life_costs_less() {
     let total = |choose| (0..rounds(5)).map(|seed| life(seed.into(), choose)).sum::<u64>();
     let (our, their) = (total(ours), total(theirs));

@@ -20,6 +20,7 @@ fn restarted() -> Bench {
 }
 
 #[test]
+#[ignore = "long"]
 fn batches_last_until_the_last_round_of_headers() {
     let mut bench = Bench::new();
     let round = u32::try_from(MAX_HEADERS).unwrap();

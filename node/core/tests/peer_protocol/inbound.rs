@@ -160,6 +160,7 @@ fn a_false_port_harms_only_the_caller() {
 }
 
 #[test]
+#[ignore = "long"]
 fn avoidance_is_bounded_and_ends() {
     let mut bench = Bench::new();
     for number in 0..12_000_u32 {

@@ -444,6 +444,7 @@ fn a_payment_that_came_too_early_is_asked_for_on_the_next_tip() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_peer_hears_of_a_long_backlog_block_by_block() {
     let mut bench = Bench::new();
     let params = testing::params();

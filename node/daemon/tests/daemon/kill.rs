@@ -83,6 +83,7 @@ fn the_store_survives_a_kill_at_any_moment() {
 
 /// Many times in a row: a mining node is killed, still has its blocks after the restart, and agrees with its peer.
 #[test]
+#[ignore = "long"]
 fn a_killed_miner_comes_back_and_catches_up() {
     let place = Place::new(&params());
     let witness = place.start("witness", &[]);
@@ -132,6 +133,7 @@ fn check_connects_blocks_after_a_kill() {
 
 /// A node that is killed while it downloads the chain continues where it was.
 #[test]
+#[ignore = "long"]
 fn a_kill_during_synchronisation_costs_little() {
     let place = Place::new(&params());
     let source = place.start("source", &[]);

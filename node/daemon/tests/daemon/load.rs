@@ -60,6 +60,7 @@ fn time(mut work: impl FnMut()) -> Duration {
 
 /// Everything is measured on the same busy machine, so only the ratio counts.
 #[test]
+#[ignore = "long"]
 fn long_answers_delay_no_blocks() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);
@@ -98,6 +99,7 @@ fn long_answers_delay_no_blocks() {
 
 /// The node connects ten such blocks in one turn.
 #[test]
+#[ignore = "long"]
 fn reconsiderblock_answers_after_the_last_turn() {
     let params = params();
     let place = Place::new(&params);

@@ -243,6 +243,7 @@ fn transactions_are_judged_and_shown() {
 
 /// More transactions than the node describes in one answer.
 #[test]
+#[ignore = "long"]
 fn a_large_mempool_is_described_completely() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);

@@ -114,6 +114,7 @@ fn an_old_index_is_converted_on_every_engine() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_kill_or_a_full_disk_at_any_step_loses_nothing() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

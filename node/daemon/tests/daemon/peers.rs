@@ -38,6 +38,7 @@ fn nodes_find_each_other_through_a_seed() {
 
 /// Learnt addresses are still there after a restart without a seed.
 #[test]
+#[ignore = "long"]
 fn a_damaged_address_book_does_no_harm() {
     let place = Place::new(&params());
     let first = place.start("first", &[]);

@@ -39,6 +39,7 @@ fn pair(place: &Place) -> (TestNode, TestNode) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_pruned_node_reports_missing_blocks() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);
@@ -106,6 +107,7 @@ fn a_pruned_node_survives_restart_and_reorganisation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn without_its_index_it_waits_for_the_operator() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);
@@ -128,6 +130,7 @@ fn without_its_index_it_waits_for_the_operator() {
 }
 
 #[test]
+#[ignore = "long"]
 fn damage_while_running_stops_a_pruned_node() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -149,6 +152,7 @@ fn damage_while_running_stops_a_pruned_node() {
 
 /// The coins could not be recovered from the remaining files, so they are not discarded because of one block.
 #[test]
+#[ignore = "long"]
 fn one_damaged_block_costs_that_block() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);
@@ -178,6 +182,7 @@ fn too_little_room_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_reorganisation_below_the_prune_height_is_followed() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);

@@ -50,6 +50,7 @@ fn assert_catches_up(node: &TestNode, peer: &TestNode) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_slow_disk_survives_sync_reorg_and_reindex() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -73,6 +74,7 @@ fn a_slow_disk_survives_sync_reorg_and_reindex() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_goes_on_after_its_disk_stalls() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

@@ -252,6 +252,7 @@ fn a_takeover_keeps_new_blocks_and_disks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_takeover_waits_for_blocks_that_were_pruned() {
     let place = Place::new(&params());
     let file = stopped_full_node(&place);
@@ -389,6 +390,7 @@ fn a_damaged_new_block_costs_only_its_descendants() {
 }
 
 #[test]
+#[ignore = "long"]
 fn damage_while_running_triggers_the_replacement() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

@@ -318,6 +318,7 @@ fn many_addresses_share_the_connection_slots() {
 
 /// The server's lines fill the system's buffers, then its own queue, and then it hangs up.
 #[test]
+#[ignore = "long"]
 fn a_miner_that_does_not_read_is_cut_off() {
     let place = Place::new(&params());
     let node = start(&place, &[]);

@@ -196,6 +196,7 @@ fn a_split_network_loses_a_payment_and_finds_it_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_of_the_stronger_side_keeps_its_block() {
     let mut game = Game::new(7);
     game.split();
@@ -221,6 +222,7 @@ fn bob_loses_a_coin_that_is_spent_on_both_sides() {
 }
 
 #[test]
+#[ignore = "long"]
 fn hash_rates_decide_who_finds_blocks() {
     let mut game = Game::new(9);
     game.grow(20);

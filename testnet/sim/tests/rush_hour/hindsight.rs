@@ -151,16 +151,19 @@ fn the_default_fee_fits_the_crowd() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_default_fee_fits_a_prompt_crowd() {
     assert_the_goal_is_met(Demand::PromptCrowd);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_rich_sender_does_not_set_the_fee() {
     assert_the_goal_is_met(Demand::RichSender);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_burst_is_not_a_trend() {
     assert_the_goal_is_met(Demand::Bursts);
 }

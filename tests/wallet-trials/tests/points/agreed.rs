@@ -43,6 +43,7 @@ fn max_takes_only_the_change_of_the_replacement() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_larger_replacement_pays_only_an_exact_amount() {
     let (mut world, alice) = replace_parent("max", "cancel");
     assert!(refusal(&mut world, alice, &["retry", "2", "--anyway"]).contains("a larger coin has replaced"));

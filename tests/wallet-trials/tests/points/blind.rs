@@ -37,6 +37,7 @@ fn the_highest_tip_outlives_the_cache() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_shorter_branch_shows_what_is_lost() {
     // The branch ends at the payment's height, or below it at a tip that the wallet has seen.
     for knows_hash in [false, true] {
@@ -84,6 +85,7 @@ fn snapshots_and_policies_can_hide_a_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn payments_before_the_order_are_no_substitutes() {
     let (mut world, alice, laptop, _) = world();
     pay(&mut world, laptop, &["send", &shop(0), "1"]);
@@ -118,6 +120,7 @@ fn dump_begins_with_the_balance_at_the_snapshot() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_pruned_transaction_is_shown_and_not_guessed() {
     let (mut world, alice, laptop, _) = world();
     refusal(&mut world, alice, &["send", &shop(0), "1", "--fee-rate", "0"]);

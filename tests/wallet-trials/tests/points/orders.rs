@@ -53,6 +53,7 @@ pub fn status(world: &mut World, wallet: WalletId, purpose: &str) -> Value {
 }
 
 #[test]
+#[ignore = "long"]
 fn cancel_never_sends_the_payment() {
     for light in [Light::Never, Light::Always] {
         let (mut world, alice) = one_coin();
@@ -102,6 +103,7 @@ fn a_killed_send_is_repeated_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn again_repeats_only_its_own_unreported_order() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -157,6 +159,7 @@ fn a_doubt_outlasts_100_blocks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_dropped_child_is_paid_once_whichever_parent_confirms() {
     for is_repeated_first in [false, true] {
         let (mut world, alice) = one_coin();
@@ -212,6 +215,7 @@ fn drops_names_each_waiting_order_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_purpose_outlasts_the_loss_of_its_coin() {
     let (mut world, alice, _, bob) = world();
     let address = world.address(alice);
@@ -228,6 +232,7 @@ fn a_purpose_outlasts_the_loss_of_its_coin() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_reward_ends_its_payment_after_100_blocks() {
     let (mut world, alice) = one_coin();
     let rent = ["send", &shop(0), "5", "--purpose", "rent"];
@@ -244,6 +249,7 @@ fn a_lost_reward_ends_its_payment_after_100_blocks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cosigners_bump_pays_the_order() {
     let (mut world, alice, _, bob) = world();
     let [a, b] = [alice, bob].map(|wallet| world.ok(wallet, &["policy", "key"])["key"].as_str().unwrap().to_owned());
@@ -364,6 +370,7 @@ fn a_killed_table_keeps_its_labels() {
 }
 
 #[test]
+#[ignore = "long"]
 fn light_mode_does_not_call_a_confirmed_payment_refused() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

@@ -6,6 +6,7 @@ use tally_trials::world::{Owner, World};
 use crate::support::{TALLY, assert_sound, confirmed, pay, world};
 
 #[test]
+#[ignore = "long"]
 fn words_find_change_of_cancelled_payments() {
     let mut world = World::new(1);
     let (alice, bob) = (world.alice(), world.bob());
@@ -32,6 +33,7 @@ fn words_find_change_of_cancelled_payments() {
 }
 
 #[test]
+#[ignore = "long"]
 fn addresses_beyond_the_gap_come_with_warnings() {
     let mut world = World::new(2);
     let (alice, bob) = (world.alice(), world.bob());
@@ -49,6 +51,7 @@ fn addresses_beyond_the_gap_come_with_warnings() {
 }
 
 #[test]
+#[ignore = "long"]
 fn policy_keys_beyond_the_gap_come_with_warnings() {
     let (mut world, alice, _, bob) = world();
     let keys = (0..202).map(|_| world.ok(alice, &["policy", "key"])["key"].as_str().unwrap().to_owned());

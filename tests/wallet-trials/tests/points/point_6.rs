@@ -79,6 +79,7 @@ fn a_broken_look_calls_no_paid_payment_lost() {
 }
 
 #[test]
+#[ignore = "long"]
 fn forgotten_payments_from_policies_are_sent_again() {
     let (mut world, alice, _, bob) = world();
     let policy = world.ok(alice, &["policy", "add", "box", "me and after(height 5)"]);
@@ -93,6 +94,7 @@ fn forgotten_payments_from_policies_are_sent_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn payments_whose_parent_is_lost_are_reported() {
     let (mut world, alice, _, bob) = world();
     let address = world.address(alice);

@@ -54,6 +54,7 @@ fn max_is_another_amount_after_new_money() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_backup_asks_before_it_pays_again() {
     let (mut world, alice) = one_coin();
     let parent = pay(&mut world, alice, &["send", &shop(0), "1"]);
@@ -85,6 +86,7 @@ fn a_tip_does_not_pay_the_wages() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cancelling_order_keeps_its_purpose() {
     let (mut world, alice, ..) = world();
     let rent = pay(&mut world, alice, &["send", &shop(0), "1", "--purpose", "rent"]);
@@ -99,6 +101,7 @@ fn a_cancelling_order_keeps_its_purpose() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_final_conflict_of_an_ancestor_ends_the_attempt() {
     for (light, is_reward) in [(Light::Never, false), (Light::Never, true), (Light::Always, false)] {
         let mut world = World::new(67);
@@ -182,6 +185,7 @@ fn a_name_works_like_its_address() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payers_double_spend_is_no_substitute() {
     let (mut world, alice) = one_coin();
     let bob = world.bob();

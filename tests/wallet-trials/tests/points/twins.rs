@@ -55,6 +55,7 @@ fn a_lost_parent_is_sent_again_with_its_child() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_rent_is_paid_again_after_finality() {
     let (mut world, alice, _, bob) = world();
     let (landlord, income, rent) = pay_the_rent(&mut world, alice, bob);
@@ -69,6 +70,7 @@ fn a_lost_rent_is_paid_again_after_finality() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_payment_can_be_dropped_for_good() {
     let (mut world, alice, _, bob) = world();
     let (_, income, rent) = pay_the_rent(&mut world, alice, bob);
@@ -85,6 +87,7 @@ fn a_lost_payment_can_be_dropped_for_good() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_payment_comes_back_with_a_word() {
     let (mut world, alice, _, bob) = world();
     let (landlord, income, rent) = pay_the_rent(&mut world, alice, bob);

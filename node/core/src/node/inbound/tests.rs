@@ -15,6 +15,7 @@ fn at(seconds: u64) -> Timestamp {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_storm_of_calls_slows_down_only_its_sender() {
     let mut inbound = InboundPeers::new(MAX_INBOUND_PEERS, &FindingConfig::default(), Secret::from_seed(1));
     let storm: IpAddr = "2001:db8::1".parse().unwrap();

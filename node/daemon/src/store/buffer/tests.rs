@@ -54,6 +54,7 @@ fn a_buffer_is_full_before_its_map_doubles() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_larger_cache_makes_larger_buffers() {
     assert_eq!(fill(2 * default_cache_bytes()).1, 2 * 114_688);
 }

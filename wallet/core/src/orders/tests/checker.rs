@@ -9,8 +9,8 @@
 //! `search.rs` varies the coins and what others sign. `owner.rs` varies what the owner means, and where commands crash.
 //!
 //! ```text
-//! cargo test -p tally-wallet-core checker                                       small worlds, and each rule switched off
-//! TALLY_WORLDS=large cargo test --release -p tally-wallet-core checker -- --nocapture
+//! cargo test -p tally-wallet-core checker -- --include-ignored                  small worlds, and each rule switched off
+//! TALLY_WORLDS=large cargo test --release -p tally-wallet-core checker -- --include-ignored --nocapture
 //! ```
 //!
 //! The worlds have no amounts, fees or mined coins. `wallet/tests` and `tests/wallet-trials` have those.
@@ -65,6 +65,7 @@ fn every_state_keeps_every_promise() {
 }
 
 #[test]
+#[ignore = "long"]
 fn each_rule_is_necessary() {
     let experiments: [(Rule, World, Promise); 12] = [
         (Rule::ExcludeAll, world("ab", &[RENT], (3, 0)), PaysOnce),
@@ -89,6 +90,7 @@ fn each_rule_is_necessary() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_owner_gets_what_they_mean() {
     use Owner::{Button, Impatient, Person, PersonWithCopy, Script, ScriptWithAgain, ScriptWithMemos, Shop, Trader};
 
@@ -109,6 +111,7 @@ fn every_owner_gets_what_they_mean() {
 }
 
 #[test]
+#[ignore = "long"]
 fn each_rule_about_the_owner_is_necessary() {
     use owner::Rule;
 

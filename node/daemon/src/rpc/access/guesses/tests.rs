@@ -56,6 +56,7 @@ fn the_addresses_of_one_network_count_as_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn memory_is_limited_and_keeps_the_worst() {
     let (mut guesses, now) = (Guesses::default(), Instant::now());
     for _ in 0..10 {
