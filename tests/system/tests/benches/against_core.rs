@@ -1,7 +1,7 @@
 //! Runs `against-core` with our real node and a stand-in for Bitcoin Core. Checks that every row has its figures, not what they are.
 //! Needs Linux and Python 3.10.
 
-use std::process::{Command, Output};
+use std::process::Output;
 
 use serde_json::Value;
 use tally_system::python;

@@ -1,7 +1,6 @@
 //! Runs `chainstate` with a real node and small numbers. Checks that everything is measured, but not how fast it is.
 
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
 use tally_testing::isolated;

@@ -1,7 +1,6 @@
 //! A real node in a namespace, on a network whose first coins the tests can spend.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Nodes behind routers call each other by their identities. `.ci/run routers` runs the tests that take long.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
-use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 

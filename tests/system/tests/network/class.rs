@@ -2,7 +2,6 @@
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use tally_benches::phones::Tab;

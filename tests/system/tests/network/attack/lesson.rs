@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use tally_net::nodes::processes::{End, signal};
 use tally_system::network::{Background, programs, until};
