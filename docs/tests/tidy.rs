@@ -586,6 +586,7 @@ fn the_repository_has_no_symbolic_links() {
 }
 
 #[test]
+#[ignore = "a reader may commit files of their own: .ci/run long"]
 fn the_checks_see_every_tracked_file() {
     let Some(files) = tracked_files() else { return };
     let seen = workspace::project_paths(&workspace::root());
