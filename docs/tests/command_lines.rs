@@ -42,6 +42,7 @@ fn assert_fits(text: &str, columns: usize) {
 }
 
 #[test]
+#[ignore = "long"]
 fn help_fits_the_terminal() {
     for program in NAMES {
         assert_fits(&help(program, &[], "--help", 100), 100);

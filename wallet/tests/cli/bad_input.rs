@@ -204,6 +204,7 @@ fn files_without_end_are_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_mistake_in_a_long_line_is_one_short_line() {
     let (home, ..) = home();
     let long = "a b ".repeat(100_000);

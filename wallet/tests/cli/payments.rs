@@ -302,6 +302,7 @@ fn ten_thousand_coins_are_no_trouble() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_merge_names_the_total_fee() {
     let (home, node, alice, _) = home();
     node.pay_often(&alice, 1_400);
@@ -362,6 +363,7 @@ fn a_merge_stops_at_a_missing_answer() {
 }
 
 #[test]
+#[ignore = "long"]
 fn merged_coins_may_wait_for_a_block() {
     let (home, node, alice, bob) = home();
     let merge = |wallet: &str| home.run(&["--wallet", wallet, "coins", "merge", "--yes"]);

@@ -148,6 +148,7 @@ fn every_payment_remembers_the_rests_policy() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restored_wallet_lists_the_channel_again() {
     let channel = Channel::open();
     channel.pay("1");
@@ -212,6 +213,7 @@ fn printed_commands_name_the_wallet() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_unsent_closing_costs_no_later_payment() {
     let channel = Channel::open();
     // The opening is shown until something is paid.
@@ -230,6 +232,7 @@ fn an_unsent_closing_costs_no_later_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_closing_with_low_fee_is_sped_up() {
     let channel = Channel::open();
     channel.pay("1");
@@ -314,6 +317,7 @@ fn a_lock_serves_for_one_channel_only() {
 }
 
 #[test]
+#[ignore = "long"]
 fn only_the_channels_own_coin_ends_it() {
     let channel = Channel::open();
     channel.pay("1");

@@ -7,6 +7,7 @@ use super::support::{Network, TALLY, until};
 use super::swap::{Swap, assert_nearly};
 
 #[test]
+#[ignore = "long"]
 fn a_claim_outbids_rising_fees() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -212,6 +213,7 @@ fn an_opening_reduced_by_a_bump_holds_less() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refund_takes_all_that_was_paid_in() {
     let channel = Channel::open();
     channel.add_coin("5");

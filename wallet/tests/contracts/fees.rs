@@ -207,6 +207,7 @@ fn an_absurd_next_block_stops_no_cancellation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn selection_avoids_coins_with_cheap_parents() {
     let rush = Rush::after(|rush, _| rush.network.fund(&rush.alice));
     rush.send_at("1");

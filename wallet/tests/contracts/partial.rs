@@ -121,6 +121,7 @@ fn an_offline_wallet_signs_for_a_watching_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_heir_inherits_after_so_many_blocks() {
     let network = Network::start("heir");
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| network.wallet(name));

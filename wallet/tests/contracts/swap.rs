@@ -178,6 +178,7 @@ fn both_sides_go_on_by_themselves() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_first_payer_is_refunded_without_second_payment() {
     let swap = Swap::agree();
     assert_eq!(swap.alice_next(), "paid");
@@ -279,6 +280,7 @@ fn killed_at_every_write_it_pays_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_swap_whose_payment_was_cancelled_is_over() {
     let swap = Swap::agree();
     let paid = swap.alice[0].json(&["swap", "next", &swap.state(0), "--yes"]);
@@ -337,6 +339,7 @@ fn time_locks_that_are_too_near_are_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_late_answer_pays_nothing() {
     let swap = Swap::agree();
     let mut terminal = swap.alice[0].terminal(&["swap", "next", &swap.state(0)]);

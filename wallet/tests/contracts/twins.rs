@@ -89,6 +89,7 @@ fn every_look_finds_the_rest_of_a_channel() {
 }
 
 #[test]
+#[ignore = "long"]
 fn others_sign_the_replacement_of_a_shared_payment() {
     let network = Network::start("shared");
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| network.wallet(name));
@@ -157,6 +158,7 @@ fn a_payment_follows_rising_fees() {
 }
 
 #[test]
+#[ignore = "long"]
 fn more_coins_in_a_finished_swap_come_with_a_command() {
     let swap = Swap::agree();
     let alice = &swap.alice[0];

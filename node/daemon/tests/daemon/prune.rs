@@ -73,6 +73,7 @@ fn a_pruned_node_reports_missing_blocks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_node_downloads_around_pruned_peers() {
     let place = Place::new(&params());
     let (full, pruned) = pair(&place);

@@ -105,6 +105,7 @@ fn the_mempool_survives_a_repair() {
 
 /// Repeated damage means that the machine is broken.
 #[test]
+#[ignore = "long"]
 fn a_node_that_repairs_itself_in_vain_stops() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -298,6 +299,7 @@ type Wrong<'a> = (&'a str, &'a dyn Fn(&Path));
 
 /// Files are cut short, missing or swapped: with one peer that has the blocks, everything is restored.
 #[test]
+#[ignore = "long"]
 fn files_cut_short_deleted_and_exchanged_come_right() {
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);

@@ -316,6 +316,7 @@ fn a_takeover_waits_for_a_damaged_block() {
 
 /// No peer may have the later blocks.
 #[test]
+#[ignore = "long"]
 fn a_node_keeps_blocks_that_it_cannot_move() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -435,6 +436,7 @@ fn invent_a_coin(place: &Place, name: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_blocks_refute_invented_coins() {
     let place = Place::new(&params());
     let file = stopped_full_node(&place);

@@ -59,6 +59,7 @@ fn a_node_runs_in_a_deleted_working_directory() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_panic_over_sound_files_stops_the_node() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

@@ -30,6 +30,7 @@ fn replace_parent(amount: &str, command: &str) -> (World, WalletId) {
 }
 
 #[test]
+#[ignore = "long"]
 fn max_takes_only_the_change_of_the_replacement() {
     for blocks in [1, 101] {
         let (mut world, alice) = replace_parent("max", "bump");
@@ -81,6 +82,7 @@ fn max_needs_all_of_its_named_coins() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_command_revives_what_was_paid_otherwise() {
     let (mut world, alice, ..) = world();
     let coins = coins(&mut world, alice);

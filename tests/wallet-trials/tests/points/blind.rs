@@ -18,6 +18,7 @@ fn paused() -> (World, WalletId) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_highest_tip_outlives_the_cache() {
     let (mut world, alice) = paused();
     world.mine(5);

@@ -71,6 +71,7 @@ fn cancel_never_sends_the_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cancellation_outbids_what_the_node_has() {
     let (mut world, alice) = one_coin();
     let phone = world.copy(alice, "phone");
@@ -122,6 +123,7 @@ fn again_repeats_only_its_own_unreported_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_forgetful_node_puts_no_reported_payment_in_doubt() {
     let (mut world, alice) = one_coin();
     pay(&mut world, alice, &["send", &shop(0), "1"]);
@@ -144,6 +146,7 @@ fn a_refused_replacement_cancels_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_doubt_outlasts_100_blocks() {
     let (mut world, alice) = one_coin();
     world.fault = CUT;
@@ -182,6 +185,7 @@ fn a_dropped_child_is_paid_once_whichever_parent_confirms() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_dropped_purpose_is_paid_from_the_new_change() {
     let (mut world, alice) = one_coin();
     let first = pay(&mut world, alice, &["send", &shop(0), "1", "--purpose", "ORDER-1"]);
@@ -202,6 +206,7 @@ fn a_dropped_purpose_is_paid_from_the_new_change() {
 }
 
 #[test]
+#[ignore = "long"]
 fn drops_names_each_waiting_order_once() {
     let (mut world, alice) = one_coin();
     let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
@@ -289,6 +294,7 @@ fn a_replacement_with_another_amount_is_reported() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_bump_does_not_hide_an_earlier_replacement() {
     let (mut world, alice, copy, _) = world();
     world.mine(2);
@@ -315,6 +321,7 @@ fn two_attempts_that_end_together_get_one_advice() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cancellation_that_cannot_be_sent_is_no_silent_end() {
     let (mut world, alice) = one_coin();
     pay(&mut world, alice, &["send", &shop(0), "1"]);

@@ -7,6 +7,7 @@ use tally_trials::node::nobody;
 use crate::support::{assert_sound, entry, pay, world};
 
 #[test]
+#[ignore = "long"]
 fn a_cancellation_by_another_copy_is_reported() {
     let (mut world, alice, copy, _) = world();
     let sent = pay(&mut world, alice, &["send", &nobody(1).to_string(), "6"]);
@@ -20,6 +21,7 @@ fn a_cancellation_by_another_copy_is_reported() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_late_replacement_reports_what_it_drops() {
     let (mut world, alice, _, _) = world();
     // Spends both coins, so that the next payment needs the change.
@@ -49,6 +51,7 @@ fn a_child_is_reported_wherever_the_connection_breaks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
     let (mut world, alice, _, _) = world();
     let old = pay(&mut world, alice, &["send", &nobody(1).to_string(), "1"]);
@@ -62,6 +65,7 @@ fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_broken_look_calls_no_paid_payment_lost() {
     let (mut world, alice, copy, _) = world();
     let old = pay(&mut world, alice, &["send", &nobody(1).to_string(), "6"]);

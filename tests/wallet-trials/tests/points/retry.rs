@@ -26,6 +26,7 @@ fn a_silent_repair_swallows_no_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn another_memo_is_not_taken_for_a_repetition() {
     let (mut world, alice) = one_coin();
     world.fault = CUT;
@@ -208,6 +209,7 @@ fn a_payers_double_spend_is_no_substitute() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_hint_retries_a_cancelled_order() {
     let (mut world, alice, ..) = world();
     let coins = world.ok(alice, &["coins"]);

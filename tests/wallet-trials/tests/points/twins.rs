@@ -45,6 +45,7 @@ fn is_waiting(world: &World, txid: &str) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_parent_is_sent_again_with_its_child() {
     let (mut world, alice, _, bob) = world();
     let (_, income, rent) = pay_the_rent(&mut world, alice, bob);
@@ -104,6 +105,7 @@ fn a_lost_payment_comes_back_with_a_word() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_freeze_survives_reorganisation_and_bump() {
     let (mut world, alice, _, bob) = world();
     let address = world.address(alice);

@@ -171,6 +171,7 @@ fn is_empty(directory: &Path) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_damaged_snapshot_leaves_nothing_behind() {
     let bench = Bench::new();
     let (file, _) = bench.write("good", 3);

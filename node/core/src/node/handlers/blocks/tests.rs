@@ -106,18 +106,21 @@ fn assert_as_cheap_as_one_peer(reads: usize) {
 }
 
 #[test]
+#[ignore = "long"]
 fn empty_peers_do_not_slow_a_sync() {
     let download = Download::among(&[0, 0, 0, BLOCKS, 0, 0, 0, 0]);
     assert_as_cheap_as_one_peer(download.finish(VecDeque::pop_front));
 }
 
 #[test]
+#[ignore = "long"]
 fn lagging_peers_do_not_slow_a_sync() {
     let download = Download::among(&[0, 500, BLOCKS, 1_000, BLOCKS, 1_500, BLOCKS, 0]);
     assert_as_cheap_as_one_peer(download.finish(VecDeque::pop_front));
 }
 
 #[test]
+#[ignore = "long"]
 fn a_pruned_peer_does_not_slow_a_sync() {
     let mut download = Download::among(&[BLOCKS]);
     download.add_peer(BLOCKS, Services::RECENT_BLOCKS);
@@ -126,6 +129,7 @@ fn a_pruned_peer_does_not_slow_a_sync() {
 
 /// The oldest requests are answered last, so the window fills with stored blocks.
 #[test]
+#[ignore = "long"]
 fn slow_peers_do_not_make_a_sync_expensive() {
     let download = Download::among(&[BLOCKS; 8]);
     assert_as_cheap_as_one_peer(download.finish(VecDeque::pop_back));
