@@ -69,7 +69,7 @@ pub fn cargo() -> Command {
     // These variables describe the package of the test. Some build scripts read them, and cargo would build their crates again.
     let is_of_the_test = |name: &OsString| {
         let name = name.to_string_lossy();
-        name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")
+        name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") || name == "OUT_DIR"
     };
     for name in env::vars_os().map(|(name, _)| name).filter(is_of_the_test) {
         cargo.env_remove(name);
