@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 /// The project's entries in the root, apart from hidden ones. Without git, they tell its files from the reader's.
-pub const TOP_LEVEL: &str = "ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md Cargo.lock Cargo.toml LICENSE-APACHE \
+const TOP_LEVEL: &str = "ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md Cargo.lock Cargo.toml LICENSE-APACHE \
     LICENSE-MIT README.md SECURITY.md benches clippy.toml deny.toml docs examples fuzz miner node packaging python \
     rust-toolchain.toml rustfmt.toml shared tally testnet tests wallet";
 
@@ -43,7 +43,7 @@ pub fn read(path: &str) -> String {
 /// When a folder cannot be read or a file is not UTF-8.
 pub fn files(folder: &str, extensions: &[&str]) -> Vec<SourceFile> {
     static PATHS: LazyLock<Vec<String>> = LazyLock::new(|| project_paths(&root()));
-    assert!(root().join(folder).is_dir(), "there is no folder {folder}");
+    assert!(root().join(folder).is_dir(), "the folder {folder} does not exist");
 
     let has_extension =
         |path: &Path| path.extension().is_some_and(|found| extensions.iter().any(|name| found == *name));

@@ -9,7 +9,7 @@ use clap::Parser;
 use tally_process::home::TESTNET_VARIABLE;
 use tempfile::TempDir;
 
-/// The only variables that a program inherits. It needs them to run at all, or they serve whoever examines the tests.
+/// The only variables that a program inherits. The last two are for backtraces and coverage; it needs the others to run.
 const INHERITED: [&str; 6] =
     ["PATH", "TMPDIR", "LD_LIBRARY_PATH", "DYLD_FALLBACK_LIBRARY_PATH", "RUST_BACKTRACE", "LLVM_PROFILE_FILE"];
 

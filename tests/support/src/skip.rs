@@ -43,7 +43,7 @@ pub fn without_tools(names: &[&str]) -> bool {
     true
 }
 
-/// Where a shell finds this program.
+/// The first file with this name on the `PATH`.
 pub fn find_tool(name: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH")?;
     env::split_paths(&path).map(|directory| directory.join(name)).find(|file| file.is_file())

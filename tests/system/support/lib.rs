@@ -12,10 +12,11 @@
 //! | `screen` | a terminal of 80×24, and the text on it |
 //! | [`terminal`] | runs the commands of the book as a reader would |
 
-use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
+
+use tally_testing::skip::find_tool;
 
 pub mod network;
 mod screen;
@@ -26,8 +27,7 @@ pub mod webdriver;
 /// The first of these programs that is on the `PATH`. Without one, the test fails and names the Debian packages to install.
 #[track_caller]
 pub fn require(names: &[&str], packages: &str) -> PathBuf {
-    let dirs: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
-    let found = names.iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name))).find(|file| file.is_file());
+    let found = names.iter().find_map(|name| find_tool(name));
     found.unwrap_or_else(|| panic!("this test needs {}, which is not on the PATH (Debian: {packages})", names[0]))
 }
 

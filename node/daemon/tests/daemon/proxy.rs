@@ -136,7 +136,8 @@ fn nodes_hear_of_onion_services_and_call_them() {
 #[test]
 fn a_missing_tor_is_reported_once() {
     let place = Place::new(&params());
-    let (nobody, proxy) = (ClosedPort::hold(), SocksServer::start(&[]).unwrap().address.to_string());
+    let nobody = ClosedPort::hold();
+    let proxy = SocksServer::start(&[]).unwrap().address.to_string();
     let control = nobody.address.to_string();
     let node = place.start("node", &["--proxy", &proxy, "--onion", "--tor-control", &control]);
     let log = wait_for_log(&node, "still no onion service", 2);
