@@ -47,9 +47,8 @@ fn read_help_texts(program: &str, words: Vec<String>) -> HelpTexts {
 
 /// What `tally PROGRAM SUBCOMMAND… FLAG` prints on a terminal of this width.
 pub fn help(program: &str, subcommand: &[String], flag: &str, columns: usize) -> String {
-    // The threads of rayon never end, so nobody would delete the home directory of `isolated::command`.
-    let home = isolated::directory_below_no_testnet();
-    let output = isolated::command_with_search(tally_testing::programs::path_of("tally"), home.path())
+    let home = tempfile::tempdir().expect("a temporary directory can be made");
+    let output = isolated::command_in(tally_testing::programs::path_of("tally"), home.path())
         .arg(program)
         .args(subcommand)
         .arg(flag)

@@ -72,9 +72,8 @@ impl Machine {
 
     /// Runs `docs/build`. Returns its exit code and what it printed.
     fn build(&self, arguments: &[&str]) -> (i32, String) {
-        let mut command = isolated::command(workspace::root().join("docs/build"));
-        command.args(arguments).current_dir(self.dir.path());
-        command.env("PATH", self.path("bin")).env("HOME", self.dir.path()).env("CARGO_TARGET_DIR", "target");
+        let mut command = isolated::command_in(workspace::root().join("docs/build"), self.dir.path());
+        command.args(arguments).env("PATH", self.path("bin")).env("CARGO_TARGET_DIR", "target");
         let output = command.output().expect("it starts");
         let text = [output.stdout, output.stderr].concat();
         (output.status.code().expect("an exit code"), String::from_utf8_lossy(&text).into_owned())

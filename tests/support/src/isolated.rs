@@ -23,13 +23,19 @@ thread_local! {
 /// The program gets no `TALLY_…` variable, proxy or locale of the user. Its home and working directory is a temporary
 /// one of this test. It looks for a testnet only in its working directory, and not above.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
-    let mut command = HOME.with(|home| command_with_search(program, home.path()));
+    HOME.with(|home| command_in(program, home.path()))
+}
+
+/// The same with a home and working directory that the caller has made. A thread of a pool must use this: it never ends,
+/// so nobody would delete its directory.
+pub fn command_in(program: impl AsRef<OsStr>, home: &Path) -> Command {
+    let mut command = command_with_search(program, home);
     command.env(TESTNET_VARIABLE, "testnet-data");
     command
 }
 
-/// The same for a program that searches the parent directories for a testnet, as it does for a user. `home` is also the
-/// working directory, and belongs into a [`directory_below_no_testnet`].
+/// The same for a program that searches the parent directories for a testnet, as it does for a user. `home` must be in
+/// a [`directory_below_no_testnet`].
 pub fn command_with_search(program: impl AsRef<OsStr>, home: &Path) -> Command {
     let inherited = INHERITED.into_iter().filter_map(|name| Some((name, env::var_os(name)?)));
 

@@ -53,9 +53,8 @@ impl Home {
 
     /// The program without the caller's environment variables.
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
-        command.args(arguments).current_dir(self.directory.path()).env("HOME", self.directory.path());
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut command = isolated::command_in(env!("CARGO_BIN_EXE_wallet"), self.directory.path());
+        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command
     }
 

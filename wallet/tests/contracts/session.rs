@@ -17,8 +17,8 @@ impl Machine {
     }
 
     fn start(&self, arguments: &[&str]) -> Terminal {
-        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
-        command.env("HOME", self.0.path()).current_dir(self.0.path()).args(arguments);
+        let mut command = isolated::command_in(env!("CARGO_BIN_EXE_wallet"), self.0.path());
+        command.args(arguments);
         Terminal::start(&command)
     }
 

@@ -158,8 +158,7 @@ fn ended(command: &mut Command) -> Ended {
 
 impl Person {
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
-        command.env("HOME", &self.directory).current_dir(&self.directory);
+        let mut command = isolated::command_in(env!("CARGO_BIN_EXE_wallet"), &self.directory);
         command.arg("--wallet").arg(&self.file).args(arguments).stdin(Stdio::null());
         command
     }

@@ -24,8 +24,7 @@ use super::server::serve;
 const A_LIFETIME: u32 = 70 * 365 * 86_400;
 
 fn wallet(directory: &Path, arguments: &[&str]) -> Output {
-    let mut command = isolated::command(env!("CARGO_BIN_EXE_wallet"));
-    command.env("HOME", directory).current_dir(directory);
+    let mut command = isolated::command_in(env!("CARGO_BIN_EXE_wallet"), directory);
     command.args(["--wallet", "w", "--json"]).args(arguments).output().unwrap()
 }
 

@@ -31,9 +31,8 @@ pub struct Printed {
 impl Process {
     /// `home` is also the working directory.
     pub fn start(program: &Path, home: &Path, line: &CommandLine) -> Process {
-        let mut command = isolated::command(program);
-        command.args(&line.0).env("HOME", home).current_dir(home);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut command = isolated::command_in(program, home);
+        command.args(&line.0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
 
         let mut child = command.spawn().expect("the program starts");
         let stdout = Box::new(BufReader::new(child.stdout.take().expect("it is piped")));
