@@ -1,32 +1,45 @@
 //! A port on which nobody answers.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 
 use socket2::{Domain, Socket, Type};
 
-/// An address on this machine that refuses connections. No other program can take it while this value exists.
+/// An address on this machine that refuses connections. While this value exists, the system gives its port
+/// to nobody who asks for a free one.
+///
+/// One end of a connection holds the port. If the socket were only bound, macOS would let a connection time out
+/// instead of refusing it.
 #[derive(Debug)]
 pub struct ClosedPort {
-    socket: Socket,
+    holder: Socket,
+    _other_end: TcpStream,
     pub address: SocketAddr,
 }
 
 impl ClosedPort {
     pub fn hold() -> ClosedPort {
-        let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
-        socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).unwrap();
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let holder = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+        // Linux shares a port that `connect` has chosen with other connections.
+        holder.bind(&any_port.into()).unwrap();
+        let address = holder.local_addr().unwrap().as_socket().unwrap();
 
-        let address = socket.local_addr().unwrap().as_socket().unwrap();
-        ClosedPort { socket, address }
+        let listener = TcpListener::bind(any_port).unwrap();
+        holder.connect(&listener.local_addr().unwrap().into()).unwrap();
+        // A node of another test may still dial an earlier owner of the listener's port.
+        let is_holder = |stream: &TcpStream| stream.peer_addr().is_ok_and(|peer| peer == address);
+        let other_end = listener.incoming().map(Result::unwrap).find(is_holder).unwrap();
+
+        ClosedPort { holder, _other_end: other_end, address }
     }
 
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// Opens the port.
+    /// Opens the port. It is not free at any moment in between.
     pub fn listen(self) -> TcpListener {
-        self.socket.listen(16).unwrap();
-        self.socket.into()
+        self.holder.set_reuse_address(true).unwrap();
+        TcpListener::bind(self.address).unwrap()
     }
 }
