@@ -11,13 +11,14 @@ use tally_primitives::sync::lock;
 /// The folder with these programs. The first test that needs a program lets cargo bring it up to date, and the others wait for that.
 pub fn folder_with(names: &[&'static str]) -> PathBuf {
     static FOLDERS: Mutex<BTreeMap<&str, PathBuf>> = Mutex::new(BTreeMap::new());
-    let mut folders = lock(&FOLDERS);
+    let first = names.first().expect("a test names the programs that it needs");
 
+    let mut folders = lock(&FOLDERS);
     if !names.iter().all(|name| folders.contains_key(name)) {
         let folder = programs_beside(&env::current_exe().unwrap(), names);
         folders.extend(names.iter().map(|name| (*name, folder.clone())));
     }
-    folders[names[0]].clone()
+    folders[first].clone()
 }
 
 /// The path of one program.
