@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -81,8 +82,13 @@ fn collect(root: &Path, path: &str, found: &mut Vec<String>) {
     let has_no_source = NO_SOURCE.iter().any(|folder| Path::new(path).ends_with(folder));
     let is_of_a_tool = || MARKS_OF_TOOLS.iter().any(|mark| place.join(mark).exists());
     if kind.is_dir() && !name.starts_with('.') && !has_no_source && !is_of_a_tool() {
-        // A folder that we cannot read is somebody else's.
-        for entry in fs::read_dir(&place).into_iter().flatten().flatten() {
+        let entries = match fs::read_dir(&place) {
+            // Such a folder is somebody else's.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => return,
+            entries => entries.unwrap_or_else(|error| panic!("{}: {error}", place.display())),
+        };
+        for entry in entries {
+            let entry = entry.expect("a folder of the repository can be listed");
             collect(root, &format!("{path}/{}", entry.file_name().to_string_lossy()), found);
         }
     }

@@ -49,7 +49,13 @@ fn neighbours_of_what_is_right_do_no_harm() {
 
 /// Whether the command line names this tool. `--ignored` alone asks for the long tests, and not for these.
 fn is_named(tool: &str) -> bool {
-    let is_named = std::env::args().skip(1).any(|argument| argument.contains(tool));
+    // Such an argument is a filter. If it followed `--skip`, this test would not run.
+    let selects_tool = |argument: String| {
+        let beginning = argument.trim_start_matches("corpus::");
+        !beginning.is_empty() && tool.starts_with(beginning)
+    };
+
+    let is_named = std::env::args().skip(1).any(selects_tool);
     if !is_named {
         tally_testing::skip::even_in_ci("it runs only if you name it");
     }
@@ -115,7 +121,7 @@ fn changed(inputs: &[Vec<u8>], random: &mut Random) -> Vec<u8> {
 #[test]
 #[ignore = "writes into the repository"]
 fn write_the_seeds() {
-    if !is_named("write") {
+    if !is_named("write_the_seeds") {
         return;
     }
 
