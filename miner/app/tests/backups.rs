@@ -3,11 +3,11 @@
 //! The miner returns to the first one only after ten seconds. Tests start in alphabetical order, so all others run
 //! while these two wait.
 
+use crate::stratum;
 use crate::stratum::assert_all_right;
 use crate::support::miner::Miner;
 use crate::support::pool::{FakePool, SOME};
 use crate::support::{EASY, FakeNode, HARD, payout};
-use crate::{run, stratum};
 
 #[test]
 #[ignore = "long"]
@@ -28,7 +28,7 @@ fn the_next_node_replaces_a_lost_one() {
     assert_eq!(miner.wait_for("block")["accepted"], true);
     assert!(!second.state().blocks.is_empty());
 
-    let first = run::restart(&first);
+    let first = first.restart(EASY);
     assert_eq!(miner.wait_for("connected")["url"], first.url());
 }
 
@@ -46,7 +46,7 @@ fn the_next_pool_replaces_a_lost_one() {
     second.wait_for_shares(3);
     assert_all_right(&second.state().submits);
 
-    let first = stratum::restart(first.address(), SOME);
+    let first = first.restart(SOME);
     assert_eq!(miner.wait_for("connected")["url"], first.url());
     first.wait_for_shares(3);
     assert_all_right(&first.state().submits);

@@ -11,6 +11,7 @@ use tally_primitives::block::Header;
 use tally_primitives::params::Params;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+use tally_testing::port::ClosedPort;
 
 use crate::support::miner::command;
 use crate::support::{EASY, FakeNode, payout};
@@ -39,7 +40,8 @@ fn json_lines(text: &str) -> Vec<Value> {
 fn bad_arguments_are_refused_before_anything_is_asked() {
     let (_, address) = payout();
     let mistyped = address.replace("tally1", "tally1q");
-    assert_refused(&["run", "--rpc", "127.0.0.1:1", "--address", &mistyped], 2, "is not an address");
+    let closed = ClosedPort::hold();
+    assert_refused(&["run", "--rpc", &closed.url(), "--address", &mistyped], 2, "is not an address");
     for (url, words) in [
         ("ftp://127.0.0.1:9741", "nodes speak http or https"),
         ("127.0.0.1:0", "port must be"),
@@ -77,10 +79,10 @@ fn usage_that_clap_refuses_has_code_2() {
 
 #[test]
 fn an_unreachable_node_is_exit_code_5() {
-    let (node, (_, address)) = (FakeNode::start(EASY), payout());
-    node.kill();
-    assert_refused(&["run", "--rpc", &node.url(), "--address", &address], 5, &node.url());
-    let missing = ["run", "--rpc", &node.url(), "--cookie", "/nonexistent/.cookie", "--address", &address];
+    let (_, address) = payout();
+    let closed = ClosedPort::hold();
+    assert_refused(&["run", "--rpc", &closed.url(), "--address", &address], 5, &closed.url());
+    let missing = ["run", "--rpc", &closed.url(), "--cookie", "/nonexistent/.cookie", "--address", &address];
     assert_refused(&missing, 5, "/nonexistent/.cookie");
 }
 

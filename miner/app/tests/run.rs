@@ -134,20 +134,11 @@ fn a_restarted_node_with_a_new_cookie_works() {
     node.kill();
     assert_eq!(miner.wait_for("lost")["url"], node.url());
     fs::write(&cookie, "__cookie__:second").expect("written");
-    let node = restart(&node);
+    let node = node.restart(EASY);
     node.state().credentials = Some("__cookie__:second".to_owned());
     miner.wait_for("connected");
     assert_eq!(miner.wait_for("block")["accepted"], true);
     assert_eq!(miner.end().0.code(), Some(0));
-}
-
-/// The same node again, with easier blocks. The old listener may need a moment to release the port.
-pub fn restart(node: &FakeNode) -> FakeNode {
-    let address = node.address();
-    while TcpListener::bind(address).is_err() {
-        std::thread::yield_now();
-    }
-    FakeNode::start_at(address, EASY)
 }
 
 #[test]
@@ -156,7 +147,7 @@ fn the_miner_can_wait_for_a_node() {
     node.kill();
     let miner = Miner::run(&["--rpc", &node.url(), "--address", &address, "--wait", "--blocks", "1"]);
     miner.wait_for("lost");
-    let _node = restart(&node);
+    let _node = node.restart(EASY);
     assert_eq!(miner.wait_for("block")["accepted"], true);
 }
 

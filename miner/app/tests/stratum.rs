@@ -3,8 +3,6 @@
 use crate::support::miner::{Miner, command, output};
 use crate::support::pool::{Configure, FakePool, NONE, SOME, Submit};
 use serde_json::{Value, json};
-use std::net::{SocketAddr, TcpListener};
-use std::time::{Duration, Instant};
 use tally_testing::port::ClosedPort;
 use tally_testing::unix::Signal;
 
@@ -15,16 +13,6 @@ pub fn run(pool: &FakePool, more: &[&str]) -> Miner {
 pub fn assert_all_right(submits: &[Submit]) {
     let wrong: Vec<&Submit> = submits.iter().filter(|submit| submit.error.is_some()).collect();
     assert!(!submits.is_empty() && wrong.is_empty(), "{wrong:?} of {}", submits.len());
-}
-
-/// A pool at the address of one that was stopped. The old listener may need a moment to release the port.
-pub fn restart(address: SocketAddr, ease: u32) -> FakePool {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while let Err(error) = TcpListener::bind(address) {
-        assert!(Instant::now() < deadline, "{address} is not free again: {error}");
-        std::thread::yield_now();
-    }
-    FakePool::start_at(address, ease)
 }
 
 #[test]
@@ -140,7 +128,7 @@ fn a_pool_that_comes_back_is_used_again() {
     for outage in 1..3 {
         pool.kill();
         assert_eq!(miner.wait_for("lost")["url"], pool.url());
-        pool = restart(pool.address(), SOME);
+        pool = pool.restart(SOME);
         assert_eq!(miner.wait_for("connected")["url"], pool.url());
         assert_eq!(miner.wait_for("share")["accepted"], true);
         let state = pool.state();
@@ -167,7 +155,7 @@ fn the_miner_can_wait_for_a_pool() {
     pool.kill();
     let miner = run(&pool, &["--wait", "--shares", "1"]);
     miner.wait_for("lost");
-    let _pool = restart(pool.address(), SOME);
+    let _pool = pool.restart(SOME);
     assert_eq!(miner.wait_for("ended")["accepted"], 1);
 }
 
@@ -203,7 +191,7 @@ fn an_unreachable_pool_has_not_refused_the_user() {
     for _ in 0..2 {
         miner.wait_until("lost", |lost| lost["url"] == refusing.url());
     }
-    let _up = restart(down.address(), SOME);
+    let _up = down.restart(SOME);
     assert_eq!(miner.wait_for("ended")["accepted"], 1);
 }
 

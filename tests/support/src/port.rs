@@ -37,9 +37,10 @@ impl ClosedPort {
         format!("http://{}", self.address)
     }
 
-    /// Opens the port. It is not free at any moment in between.
-    pub fn listen(self) -> TcpListener {
+    /// Opens the port until the listener is dropped. So a server can stop and start again, and its port is never free.
+    pub fn listen(&self) -> TcpListener {
         self.holder.set_reuse_address(true).unwrap();
-        TcpListener::bind(self.address).unwrap()
+        // The thread of a server that has just stopped may still have its listener.
+        crate::until("the port can be opened", || TcpListener::bind(self.address).ok())
     }
 }

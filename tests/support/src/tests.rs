@@ -19,8 +19,10 @@ fn a_closed_port_refuses_until_it_listens() {
         assert_eq!(TcpListener::bind(address).unwrap_err().kind(), ErrorKind::AddrInUse);
     }
 
-    let _listener = closed.listen();
-    assert!(TcpStream::connect(address).is_ok());
+    for _ in 0..2 {
+        let _listener = closed.listen();
+        assert!(TcpStream::connect(address).is_ok());
+    }
 }
 
 /// The tests that a harness runs with these arguments.

@@ -6,7 +6,7 @@ pub mod pool;
 
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 use tally_primitives::address::Address;
@@ -21,6 +21,7 @@ use tally_rpc::address::AddressValidity;
 use tally_rpc::auth;
 use tally_rpc::error::RpcError;
 use tally_rpc::mining::{BlockTemplate, MiningInfo, NextBlock, TemplateTransaction};
+use tally_testing::port::ClosedPort;
 
 /// Every second hash meets it.
 pub const EASY: u32 = 0x207f_ffff;
@@ -57,18 +58,22 @@ type Shared = Arc<(Mutex<State>, Condvar)>;
 
 pub struct FakeNode {
     shared: Shared,
-    address: SocketAddr,
+    port: Arc<ClosedPort>,
 }
 
 impl FakeNode {
     pub fn start(bits: u32) -> FakeNode {
-        FakeNode::start_at("127.0.0.1:0".parse().expect("an address"), bits)
+        FakeNode::start_at(Arc::new(ClosedPort::hold()), bits)
     }
 
-    /// A node at this address (port 0: any), on the devnet's genesis.
-    pub fn start_at(address: SocketAddr, bits: u32) -> FakeNode {
-        let listener = TcpListener::bind(address).expect("a port");
-        let address = listener.local_addr().expect("an address");
+    /// A new node at the address of this one, which was killed.
+    pub fn restart(&self, bits: u32) -> FakeNode {
+        FakeNode::start_at(Arc::clone(&self.port), bits)
+    }
+
+    /// The node begins at the devnet's genesis.
+    fn start_at(port: Arc<ClosedPort>, bits: u32) -> FakeNode {
+        let listener = port.listen();
         let params = Params::devnet();
         let state = State {
             tip: params.genesis_hash(),
@@ -103,15 +108,15 @@ impl FakeNode {
                 std::thread::spawn(move || serve(&stream, &shared));
             }
         });
-        FakeNode { shared, address }
+        FakeNode { shared, port }
     }
 
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.port.address
     }
 
     pub fn url(&self) -> String {
-        format!("http://{}", self.address)
+        format!("http://{}", self.port.address)
     }
 
     pub fn state(&self) -> MutexGuard<'_, State> {
@@ -151,7 +156,7 @@ impl FakeNode {
         drop(state);
         self.shared.1.notify_all();
         // The listener sees `closed` when it wakes, and releases the port.
-        let _ = TcpStream::connect(self.address);
+        let _ = TcpStream::connect(self.port.address);
     }
 }
 

@@ -6,9 +6,10 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use tally_testing::port::ClosedPort;
 
 /// A share is 2^16 hashes: a hundred a second or so.
 pub const SOME: u32 = 16;
@@ -87,7 +88,7 @@ type Shared = Arc<(Mutex<State>, Condvar)>;
 
 pub struct FakePool {
     shared: Shared,
-    address: SocketAddr,
+    port: Arc<ClosedPort>,
 }
 
 fn sha256d(bytes: &[u8]) -> [u8; 32] {
@@ -96,12 +97,16 @@ fn sha256d(bytes: &[u8]) -> [u8; 32] {
 
 impl FakePool {
     pub fn start(ease: u32) -> FakePool {
-        FakePool::start_at("127.0.0.1:0".parse().expect("an address"), ease)
+        FakePool::start_at(Arc::new(ClosedPort::hold()), ease)
     }
 
-    pub fn start_at(address: SocketAddr, ease: u32) -> FakePool {
-        let listener = TcpListener::bind(address).expect("a port");
-        let address = listener.local_addr().expect("an address");
+    /// A new pool at the address of this one, which was killed.
+    pub fn restart(&self, ease: u32) -> FakePool {
+        FakePool::start_at(Arc::clone(&self.port), ease)
+    }
+
+    fn start_at(port: Arc<ClosedPort>, ease: u32) -> FakePool {
+        let listener = port.listen();
         let state = State {
             configure: Configure::Mask(0x1fff_e000),
             user: None,
@@ -137,15 +142,15 @@ impl FakePool {
                 std::thread::spawn(move || serve(&stream, &shared));
             }
         });
-        FakePool { shared, address }
+        FakePool { shared, port }
     }
 
     pub fn address(&self) -> SocketAddr {
-        self.address
+        self.port.address
     }
 
     pub fn url(&self) -> String {
-        format!("stratum+tcp://{}", self.address)
+        format!("stratum+tcp://{}", self.port.address)
     }
 
     pub fn state(&self) -> MutexGuard<'_, State> {
@@ -195,7 +200,7 @@ impl FakePool {
         }
         drop(state);
         // The listener sees `closed` when it wakes, and releases the port.
-        let _ = TcpStream::connect(self.address);
+        let _ = TcpStream::connect(self.port.address);
     }
 }
 

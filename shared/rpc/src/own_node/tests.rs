@@ -2,6 +2,8 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
+use tally_testing::port::ClosedPort;
+
 use super::OwnNode;
 use crate::client::Auth;
 
@@ -40,7 +42,9 @@ fn a_node_on_another_port_is_found() {
         say_it_runs(usual.path(), &format!("{host}:{port}"));
         assert_eq!(url(), Some(format!("http://127.0.0.1:{port}")));
     }
-    say_it_runs(usual.path(), "127.0.0.1:1");
+
+    let closed = ClosedPort::hold();
+    say_it_runs(usual.path(), &closed.address.to_string());
     assert_eq!(url(), None, "it has crashed");
 }
 
