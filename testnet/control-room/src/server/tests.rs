@@ -383,10 +383,8 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
 
 #[test]
 fn only_one_attack_runs_at_a_time() {
-    let fixture = fixture(
-        "trap 'echo stopped > \"$network/end\"; exit 0' TERM\nmkfifo \"$network/nothing\"\ncat \"$network/nothing\" &\n\
-         exec 3> \"$network/nothing\"\necho $$ > \"$network/pid\"\nwhile :; do wait; done",
-    );
+    // The shell waits for a pipe until a signal ends it, and has no child that could stay behind.
+    let fixture = fixture(r#"mkfifo "$network/nothing"; read -r _ <> "$network/nothing""#);
     let attack = json!({ "action": "attack", "share": 0.6, "confirmations": 3 });
     let (status, answer) = fixture.control(&attack);
     assert_eq!(status, 200, "{answer}");

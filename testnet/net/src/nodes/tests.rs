@@ -16,13 +16,14 @@ use super::{MAX_PAUSE, Notice, PAUSE, Supervisor};
 use crate::files::{Layout, logs};
 
 /// Writes `node.json`, then waits. Removes the file when asked to end. It waits for a `cat` that ends with it, because
-/// `read` would miss a signal that comes just before it.
+/// `read` would miss a signal that comes just before it. If `cat` opened the pipe itself, it would wait forever after an
+/// early signal.
 const GOOD: &str = r#"
 trap 'rm -f "$dir/node.json"; exit 0' TERM
 rm -f "$dir/nothing"
 mkfifo "$dir/nothing"
-cat "$dir/nothing" &
-exec 3> "$dir/nothing"
+exec 3<> "$dir/nothing" 4< "$dir/nothing"
+cat <&4 3>&- &
 echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json.new"
 mv "$dir/node.json.new" "$dir/node.json"
 while :; do wait; done

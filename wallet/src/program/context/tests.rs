@@ -58,7 +58,7 @@ fn tilde_is_the_home_directory() {
 fn without_a_file_there_are_no_settings() {
     let directory = tempfile::tempdir().unwrap();
     assert_eq!(Config::load(&directory.path().join("w")).unwrap(), Config::default());
-    std::os::unix::fs::symlink("/nonexistent/w.toml", directory.path().join("w.toml")).unwrap();
+    std::os::unix::fs::symlink("missing/w.toml", directory.path().join("w.toml")).unwrap();
     assert!(matches!(Config::load(&directory.path().join("w")), Err(ConfigError::Unreadable { .. })));
 }
 

@@ -65,7 +65,7 @@ fn a_second_configuration_is_named_with_its_settings() {
 #[test]
 fn a_link_to_a_missing_disk_is_no_missing_file() {
     let directory = TempDir::new().unwrap();
-    std::os::unix::fs::symlink("/nonexistent/node.toml", directory.path().join(CONFIG_FILE)).unwrap();
+    std::os::unix::fs::symlink("missing/node.toml", directory.path().join(CONFIG_FILE)).unwrap();
     assert!(resolve(directory.path(), &[]).unwrap_err().message.contains("node.toml"));
 }
 
