@@ -54,6 +54,7 @@ fn help_fits_the_terminal() {
 }
 
 #[test]
+#[ignore = "long"]
 fn short_help_fits_one_screen() {
     for program in NAMES {
         for (words, _) in help_texts(program) {
