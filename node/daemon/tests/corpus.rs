@@ -52,7 +52,7 @@ fn is_named(tool: &str) -> bool {
     // Such an argument is a filter. If it followed `--skip`, this test would not run.
     let selects_tool = |argument: String| {
         let beginning = argument.trim_start_matches("corpus::");
-        !beginning.is_empty() && tool.starts_with(beginning)
+        tool == beginning || tool.starts_with(&format!("{beginning}_"))
     };
 
     let is_named = std::env::args().skip(1).any(selects_tool);
