@@ -155,7 +155,7 @@ impl FakeNode {
         }
         drop(state);
         self.shared.1.notify_all();
-        // The listener sees `closed` when it wakes, and releases the port.
+        // The listener sees `closed` when it wakes, and stops listening.
         let _ = TcpStream::connect(self.port.address);
     }
 }

@@ -199,7 +199,7 @@ impl FakePool {
             let _ = connection.shutdown(Shutdown::Both);
         }
         drop(state);
-        // The listener sees `closed` when it wakes, and releases the port.
+        // The listener sees `closed` when it wakes, and stops listening.
         let _ = TcpStream::connect(self.port.address);
     }
 }
