@@ -26,7 +26,7 @@ use crate::store::directory::{INDEX_DIRECTORY, act_as_owner, belongs_to_node, in
 use crate::store::error::{LockError, is_read_only};
 use crate::store::failure::{Cause, Failure};
 use crate::store::flat::FlatError;
-use crate::store::problem::{Gap, Problem};
+use crate::store::problem::{Gap, Irreplaceable, Problem};
 use crate::store::records::OLD_VERSION;
 use crate::store::shadow::Shadow;
 use crate::store::snapshot::{self, Head, SnapshotError};
@@ -89,12 +89,9 @@ pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasio
         Cause::Refused => Err(refused(failure)),
         Cause::DamagedNewBlock | Cause::ReorgTooDeep => Ok(Occasion::Start),
         Cause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
-        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide() {
-            Ok(Decision::Rebuild(problem)) | Err(OpenError::Irreplaceable { problem, .. }) => {
-                Ok(Occasion::Known(problem))
-            }
-            Ok(_) => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
-            Err(error) => Err(error.into()),
+        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide()? {
+            Decision::Rebuild(problem) | Decision::Stop(Irreplaceable { problem, .. }) => Ok(Occasion::Known(problem)),
+            _ => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
         },
     }
 }
@@ -153,7 +150,7 @@ pub(super) fn refused(failure: impl Display) -> CommandError {
 }
 
 /// What to do about an index that the block files cannot replace.
-fn advice(problem: &Problem, gap: &Gap) -> &'static str {
+fn advice(Irreplaceable { problem, gap }: &Irreplaceable) -> &'static str {
     match (problem, gap) {
         (Problem::OtherEngine { .. }, _) => {
             "leave out --index-engine, TALLY_INDEX_ENGINE, and `index-engine` in the configuration file: the index keeps its engine"
@@ -212,7 +209,7 @@ impl From<OpenError> for CommandError {
             OpenError::Lock(LockError::Io { .. })
             | OpenError::Flat(FlatError::Io { .. }) => failure.with_hint(REFUSED),
             OpenError::Store(error) => error.into(),
-            OpenError::Irreplaceable { problem, gap } => failure.with_hint(advice(&problem, &gap)),
+            OpenError::Irreplaceable(reason) => failure.with_hint(advice(&reason)),
             OpenError::DeadLink { .. } | OpenError::NotADirectory { .. } | OpenError::AbsentDisk { .. } => failure.with_hint(BRING_BACK),
             OpenError::HalfSetAside { .. } => failure.with_hint("make room, or check the permissions. The next command finishes the move, and the node begins at genesis"),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
@@ -427,15 +424,13 @@ fn open_to_check(inspection: Inspection<'_>, config: &StoreConfig, location: &Lo
 
 /// The outcome of a check if opening the store would repair it, or would fail for damage.
 fn problem_before_opening(inspection: &Inspection<'_>) -> Result<Option<Checked>> {
-    match inspection.decide() {
-        Ok(Decision::Begin | Decision::Open) => Ok(None),
-        Ok(Decision::Download(problem) | Decision::Rebuild(problem)) => Ok(Some(failed(problem.to_string()))),
-        Err(error) if error.needs_file_back() => {
-            let CommandError { message, hint, .. } = error.into();
-            Ok(Some(Checked { hint, ..failed(message) }))
+    Ok(match inspection.decide()? {
+        Decision::Begin | Decision::Open => None,
+        Decision::Download(problem) | Decision::Rebuild(problem) => Some(failed(problem.to_string())),
+        Decision::Stop(reason) => {
+            Some(Checked { hint: Some(advice(&reason).to_owned()), ..failed(reason.to_string()) })
         }
-        Err(error) => Err(error.into()),
-    }
+    })
 }
 
 fn check_files(store: &Store, report: CheckReport, bar: &Bar) -> Result<Checked> {

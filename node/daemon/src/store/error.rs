@@ -9,7 +9,7 @@ use tally_process::files;
 
 use super::flat::FlatError;
 use super::index::{Engine, IndexError};
-use super::problem::{Gap, Problem};
+use super::problem::Irreplaceable;
 use super::records::INDEX_VERSION;
 
 #[derive(Debug, thiserror::Error)]
@@ -31,9 +31,8 @@ pub enum OpenError {
     NoDirectorySync { directory: PathBuf, engine: Engine },
     #[error("the working directory cannot be used, and the index engine {engine} needs it: {source}")]
     NoWorkingDirectory { engine: Engine, source: io::Error },
-    /// Only the operator can decide whether to give up the chain.
-    #[error("{problem}. The index cannot be rebuilt from the block files: {gap}")]
-    Irreplaceable { problem: Problem, gap: Box<Gap> },
+    #[error(transparent)]
+    Irreplaceable(Box<Irreplaceable>),
     #[error("{} is a link to {}, which does not exist", link.display(), target.display())]
     DeadLink { link: PathBuf, target: PathBuf },
     #[error("{} is a file, but must be a directory", path.display())]
@@ -58,13 +57,11 @@ impl OpenError {
         let path = path.to_owned();
         move |source| Self::Io { action, path, source }
     }
+}
 
-    /// Whether the store has lost a file that it cannot do without.
-    pub fn needs_file_back(&self) -> bool {
-        matches!(
-            self,
-            Self::Irreplaceable { .. } | Self::DeadLink { .. } | Self::NotADirectory { .. } | Self::AbsentDisk { .. }
-        )
+impl From<Irreplaceable> for OpenError {
+    fn from(reason: Irreplaceable) -> Self {
+        Self::Irreplaceable(Box::new(reason))
     }
 }
 

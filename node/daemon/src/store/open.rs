@@ -20,7 +20,7 @@ use super::examine::{Findings, Occasion, check_drive, describe, examine, twice_i
 use super::flat::{Kind, ScanReport};
 use super::index::{Engine, IndexBatch, MemoryIndex};
 use super::migrate::{self, Progress};
-use super::problem::{Gap, Problem};
+use super::problem::{Gap, Irreplaceable, Problem};
 use super::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
 use super::set_aside::{self, SecondStore};
 use super::{Store, hit, takeover, tree};
@@ -45,9 +45,10 @@ pub enum Decision {
     /// The index stays, and the node downloads the blocks that a file has lost.
     Download(Problem),
     Rebuild(Problem),
+    /// Any repair would lose a part of the chain.
+    Stop(Irreplaceable),
 }
 
-/// Fails with [`OpenError::Irreplaceable`] if the node must stop.
 fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Result<Decision> {
     let Some(problem) = findings.problem.clone() else { return Ok(Decision::Open) };
     let Some(gap) = find_gap(config, findings.store.as_ref(), &problem)? else { return Ok(Decision::Rebuild(problem)) };
@@ -70,7 +71,7 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
             Ok(Decision::Download(problem))
         }
         (Problem::ShortFile(_), Gap::DamagedBlock { .. }) => Ok(Decision::Download(problem)),
-        _ => Err(OpenError::Irreplaceable { problem, gap: Box::new(gap) }),
+        _ => Ok(Decision::Stop(Irreplaceable { problem, gap })),
     }
 }
 
@@ -209,28 +210,36 @@ impl Inspection<'_> {
     }
 
     pub fn open(self, progress: Progress<'_>) -> Result<Opened> {
-        let decision = self.decide()?;
-        let Self { directory, findings, .. } = self;
+        let directory = self.directory;
+        match self.decide()? {
+            Decision::Stop(reason) => Err(reason.into()),
+            Decision::Begin => directory.begin(self.close_for_new_index()?),
+            Decision::Rebuild(problem) => directory.rebuild(self.close_for_new_index()?, &problem),
+            Decision::Open => self.keep_index(None, progress),
+            Decision::Download(problem) => self.keep_index(Some(&problem), progress),
+        }
+    }
 
+    /// Returns the engine of the new index.
+    fn close_for_new_index(self) -> Result<Engine> {
+        let engine = self.directory.choose_engine(self.findings.engine)?;
+        directory::complete(self.directory.config)?;
+        Ok(engine)
+    }
+
+    /// `loss` names a file that has lost blocks.
+    fn keep_index(self, loss: Option<&Problem>, progress: Progress<'_>) -> Result<Opened> {
+        let Self { directory, findings, .. } = self;
         let engine = directory.choose_engine(findings.engine)?;
         directory::complete(directory.config)?;
 
-        let keeps_index = matches!(decision, Decision::Open | Decision::Download(_));
-        let mut examined = findings.store.filter(|_| keeps_index && !findings.is_copy);
-        let opened = match &decision {
-            Decision::Begin => return directory.begin(engine),
-            Decision::Rebuild(problem) => return directory.rebuild(engine, problem),
-            Decision::Open | Decision::Download(_) => {
-                twice_if_damaged(|| directory.resume(engine, examined.take(), progress))
-            }
-        };
-
-        match (opened, decision) {
+        let mut examined = findings.store.filter(|_| !findings.is_copy);
+        match (twice_if_damaged(|| directory.resume(engine, examined.take(), progress)), loss) {
             // The conversion and the recovery read more of the index than the examination.
             (Err(OpenError::Store(StoreError::Damaged { what })), _) => {
                 directory.open(&Occasion::Known(Problem::Damaged { index: directory.index(), what }), progress)
             }
-            (Ok(opened), Decision::Download(problem)) => {
+            (Ok(opened), Some(problem)) => {
                 tracing::warn!("{problem}; the node downloads the lost blocks again");
                 opened.store.report_damaged()?;
                 Ok(opened)

@@ -33,6 +33,14 @@ pub enum Problem {
     Reindex,
 }
 
+/// An unusable index that the block files cannot replace. Only the operator can decide whether to give up the chain.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{problem}. The index cannot be rebuilt from the block files: {gap}")]
+pub struct Irreplaceable {
+    pub problem: Problem,
+    pub gap: Gap,
+}
+
 /// What the block files lack.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Gap {

@@ -292,7 +292,11 @@ fn lock_if_without_chain(config: &StoreConfig) -> Result<Option<LockedDirectory<
     let inspection = locked.inspect(&Occasion::Start)?;
     let has_no_coins = match inspection.meta() {
         Some(meta) => meta.tip.is_none_or(|tip| tip == config.genesis),
-        None => matches!(inspection.decide()?, Decision::Begin | Decision::Rebuild(_)),
+        None => match inspection.decide()? {
+            Decision::Begin | Decision::Rebuild(_) => true,
+            Decision::Open | Decision::Download(_) => false,
+            Decision::Stop(reason) => return Err(OpenError::from(reason).into()),
+        },
     };
 
     drop(inspection);

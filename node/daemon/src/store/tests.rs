@@ -93,7 +93,7 @@ pub fn inspect(config: &StoreConfig) -> Result<Decision, OpenError> {
 /// Why the store is neither opened nor rebuilt.
 pub fn gap_of(outcome: Result<Opened, OpenError>) -> Gap {
     match outcome.err() {
-        Some(OpenError::Irreplaceable { gap, .. }) => *gap,
+        Some(OpenError::Irreplaceable(reason)) => reason.gap,
         other => panic!("{other:?}"),
     }
 }

@@ -350,7 +350,9 @@ pub fn take_over_if_due(
     }
 
     // The verdict stays if the node has to stop.
-    inspection.decide()?;
+    if let Decision::Stop(reason) = inspection.decide()? {
+        return Err(OpenError::from(reason).into());
+    }
     tracing::warn!("{path} replaces nothing yet: {obstacle}. Restart the node after the next verdict");
     remove_if_there(&verdict_file)?;
     Ok(Takeover::Postponed)
@@ -358,12 +360,10 @@ pub fn take_over_if_due(
 
 /// Fails if a disk of the first store may be absent. A damaged index does not matter.
 fn require_disks(first: &Inspection<'_>) -> Result<(), OpenError> {
-    match first.decide() {
-        Err(error @ OpenError::Irreplaceable { problem: Problem::EmptyIndex(_) | Problem::ShortFile(_), .. }) => {
-            Err(error)
-        }
-        Err(OpenError::Irreplaceable { gap, .. }) if !matches!(*gap, Gap::NoBlocks(_)) => Ok(()),
-        decision => decision.map(drop),
+    let Decision::Stop(reason) = first.decide()? else { return Ok(()) };
+    match (&reason.problem, &reason.gap) {
+        (Problem::EmptyIndex(_) | Problem::ShortFile(_), _) | (_, Gap::NoBlocks(_)) => Err(reason.into()),
+        _ => Ok(()),
     }
 }
 
@@ -372,10 +372,8 @@ fn open_second(second: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result
     wait_until_released(second.data_dir())?;
     let locked = LockedDirectory::lock(&second.store)?;
     let inspection = locked.inspect(&Occasion::Start)?;
-    match inspection.decide() {
-        Ok(Decision::Open | Decision::Rebuild(_)) => {}
-        Err(error) if !error.needs_file_back() => return Err(error.into()),
-        _ => return Ok(None),
+    if !matches!(inspection.decide()?, Decision::Open | Decision::Rebuild(_)) {
+        return Ok(None);
     }
 
     let store = open_with_bar(inspection, bar)?.store;

@@ -69,7 +69,7 @@ impl From<IndexError> for StoreError {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum EngineFault {
     /// The system or the engine refused. That says nothing about the files.
     Refusal,
     /// The engine has stopped after an earlier failure, and does not say which.
@@ -80,7 +80,7 @@ pub(super) enum Cause {
     Damage,
 }
 
-impl Cause {
+impl EngineFault {
     pub fn of_io(error: &io::Error) -> Self {
         // Engines often pass on only the text of the system's error.
         let has_number = system_error(&error.to_string()).raw_os_error().is_some();
@@ -115,13 +115,13 @@ impl Cause {
 
 /// Runs a call into an engine. A panic becomes an error.
 pub(super) fn guarded<T, E: Error + 'static>(call: impl FnOnce() -> Result<T, E>) -> Result<T> {
-    guarded_by(call, |error| Cause::of(error))
+    guarded_by(call, |error| EngineFault::of(error))
 }
 
 /// The same for an engine whose errors need a function of their own (`judge`) to find the cause.
 pub(super) fn guarded_by<T, E: Display>(
     call: impl FnOnce() -> Result<T, E>,
-    judge: impl FnOnce(&E) -> Cause,
+    judge: impl FnOnce(&E) -> EngineFault,
 ) -> Result<T> {
     // The closure may leave the engine half changed. So only an engine that is opened again can prove damage.
     match catch_unwind(AssertUnwindSafe(call)) {
@@ -131,12 +131,12 @@ pub(super) fn guarded_by<T, E: Display>(
     }
 }
 
-fn error_of(cause: Cause, reason: String) -> IndexError {
+fn error_of(cause: EngineFault, reason: String) -> IndexError {
     match cause {
-        Cause::Refusal => io_error("writing", Path::new("the index"), system_error(&reason)),
-        Cause::Stopped => IndexError::Stopped { reason },
-        Cause::Unexplained => IndexError::Unexplained { reason },
-        Cause::Damage => IndexError::Engine { reason },
+        EngineFault::Refusal => io_error("writing", Path::new("the index"), system_error(&reason)),
+        EngineFault::Stopped => IndexError::Stopped { reason },
+        EngineFault::Unexplained => IndexError::Unexplained { reason },
+        EngineFault::Damage => IndexError::Engine { reason },
     }
 }
 
@@ -145,7 +145,7 @@ fn error_of_panic(panic: &(dyn Any + Send)) -> IndexError {
     let text = text.unwrap_or("no message");
 
     // Some engines panic if the system refuses, for example a thread.
-    let cause = if is_refusal_text(text) { Cause::Refusal } else { Cause::Unexplained };
+    let cause = if is_refusal_text(text) { EngineFault::Refusal } else { EngineFault::Unexplained };
     error_of(cause, format!("it panicked: {text}"))
 }
 
@@ -166,9 +166,9 @@ pub(super) fn io_error(action: &'static str, path: &Path, source: io::Error) -> 
 
 /// The error of an unreadable file.
 pub(super) fn read_error(path: &Path, source: io::Error) -> IndexError {
-    match Cause::of_io(&source) {
+    match EngineFault::of_io(&source) {
         _ if source.kind() == ErrorKind::NotFound => IndexError::MissingFile(path.to_owned()),
-        Cause::Refusal => io_error("reading", path, source),
+        EngineFault::Refusal => io_error("reading", path, source),
         cause => error_of(cause, format!("{} cannot be read: {source}", path.display())),
     }
 }

@@ -33,7 +33,7 @@ use self::internals::Levels;
 use self::merging::{FILE_SIZE, FreeBytes, Merge, Merger, RUNS_MERGED};
 use super::journal::Journal;
 use super::{
-    Cause, Engine, IndexError, IndexStore, Range, Result, Table, Visitor, Write, Writes, drop_guarded, guarded,
+    Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Write, Writes, drop_guarded, guarded,
     guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
 use crate::machine::{self, failpoint};
@@ -337,16 +337,16 @@ fn with_damaged_table(error: IndexError, directory: &Path) -> IndexError {
     }
 }
 
-/// The cause of an error of fjall itself. [`Cause::of`] knows those of its trees and of the system.
-fn cause_of(error: &fjall::Error) -> Cause {
+/// The cause of an error of fjall itself. [`EngineFault::of`] knows those of its trees and of the system.
+fn cause_of(error: &fjall::Error) -> EngineFault {
     match error {
-        fjall::Error::Poisoned => Cause::Stopped,
+        fjall::Error::Poisoned => EngineFault::Stopped,
         fjall::Error::JournalRecovery(_)
         | fjall::Error::Decompress(_)
         | fjall::Error::InvalidTag(_)
-        | fjall::Error::InvalidTrailer => Cause::Damage,
-        fjall::Error::InvalidVersion(_) | fjall::Error::Unrecoverable => Cause::Unexplained,
-        error => Cause::of(error),
+        | fjall::Error::InvalidTrailer => EngineFault::Damage,
+        fjall::Error::InvalidVersion(_) | fjall::Error::Unrecoverable => EngineFault::Unexplained,
+        error => EngineFault::of(error),
     }
 }
 

@@ -26,7 +26,7 @@ use serde::Deserialize;
 use tally_primitives::sync::lock;
 use tally_process::system::{can_sync_directory, sync_directory};
 
-use self::cause::{Cause, drop_guarded, guarded, guarded_by, io_error, read_error};
+use self::cause::{EngineFault, drop_guarded, guarded, guarded_by, io_error, read_error};
 use self::fjall::{FjallIndex, Limits};
 use self::redb::{FILE, RedbIndex};
 use self::sled::SledIndex;

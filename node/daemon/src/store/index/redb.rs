@@ -18,8 +18,8 @@ use redb::{Database, ReadOnlyTable, ReadableDatabase, TableDefinition, WriteTran
 
 use self::unchanged::UnchangedFile;
 use super::{
-    Cause, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error, prefixed,
-    read_error, require_content, sync_with_parent, without_table,
+    EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
+    prefixed, read_error, require_content, sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
 
@@ -98,18 +98,20 @@ fn guarded<T, E: Into<redb::Error>>(call: impl FnOnce() -> Result<T, E>) -> Resu
     guarded_by(|| call().map_err(Into::into), cause_of)
 }
 
-fn cause_of(error: &redb::Error) -> Cause {
+fn cause_of(error: &redb::Error) -> EngineFault {
     match error {
-        redb::Error::Io(error) => Cause::of_io(error),
-        redb::Error::Corrupted(_) => Cause::Damage,
+        redb::Error::Io(error) => EngineFault::of_io(error),
+        redb::Error::Corrupted(_) => EngineFault::Damage,
         // redb reads the names and types of its tables without a checksum.
         redb::Error::TableDoesNotExist(_)
         | redb::Error::TableIsMultimap(_)
         | redb::Error::TableTypeMismatch { .. }
         | redb::Error::TypeDefinitionChanged { .. }
-        | redb::Error::UpgradeRequired(_) => Cause::Unexplained,
-        redb::Error::PreviousIo | redb::Error::TransactionPoisoned | redb::Error::LockPoisoned(_) => Cause::Stopped,
-        _ => Cause::Refusal,
+        | redb::Error::UpgradeRequired(_) => EngineFault::Unexplained,
+        redb::Error::PreviousIo | redb::Error::TransactionPoisoned | redb::Error::LockPoisoned(_) => {
+            EngineFault::Stopped
+        }
+        _ => EngineFault::Refusal,
     }
 }
 

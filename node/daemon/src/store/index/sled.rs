@@ -24,8 +24,8 @@ use tally_process::system::free_bytes;
 
 use super::strays::move_strays;
 use super::{
-    Cause, Engine, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
-    require_content, sync_with_parent,
+    Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by,
+    io_error, require_content, sync_with_parent,
 };
 use crate::machine::failpoint;
 use crate::store::temporary::TemporaryDirectory;
@@ -217,15 +217,15 @@ fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T> {
     guarded_by(call, cause_of)
 }
 
-fn cause_of(error: &sled::Error) -> Cause {
+fn cause_of(error: &sled::Error) -> EngineFault {
     match error {
         // It is still open elsewhere, and sound.
-        error if is_held(error) => Cause::Refusal,
-        sled::Error::Io(source) => Cause::of_io(source),
-        sled::Error::Corruption { .. } => Cause::Damage,
+        error if is_held(error) => EngineFault::Refusal,
+        sled::Error::Io(source) => EngineFault::of_io(source),
+        sled::Error::Corruption { .. } => EngineFault::Damage,
         // sled has only these words for a damaged `conf` and for a missing page.
         sled::Error::Unsupported(_) | sled::Error::ReportableBug(_) | sled::Error::CollectionNotFound(_) => {
-            Cause::Unexplained
+            EngineFault::Unexplained
         }
     }
 }

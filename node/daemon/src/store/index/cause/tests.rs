@@ -4,7 +4,7 @@ use lsm_tree::Error as LsmError;
 use rustix::io::Errno;
 use tally_node_core::chain::store::StoreError;
 
-use super::{Cause, IndexError, guarded};
+use super::{EngineFault, IndexError, guarded};
 use crate::store::index::Table;
 
 fn system(errno: Errno) -> io::Error {
@@ -14,20 +14,20 @@ fn system(errno: Errno) -> io::Error {
 #[test]
 fn only_wrong_bytes_prove_damage() {
     let cases = [
-        (LsmError::InvalidTrailer, Cause::Damage),
-        (LsmError::Unrecoverable, Cause::Unexplained),
-        (LsmError::Io(system(Errno::NOENT)), Cause::Unexplained),
-        (LsmError::Io(io::Error::other(format!("{:?}", system(Errno::IO)))), Cause::Unexplained),
-        (LsmError::Io(ErrorKind::UnexpectedEof.into()), Cause::Unexplained),
-        (LsmError::Io(system(Errno::NOSPC)), Cause::Refusal),
-        (LsmError::Io(ErrorKind::TimedOut.into()), Cause::Refusal),
-        (LsmError::Io(io::Error::other("something new")), Cause::Refusal),
+        (LsmError::InvalidTrailer, EngineFault::Damage),
+        (LsmError::Unrecoverable, EngineFault::Unexplained),
+        (LsmError::Io(system(Errno::NOENT)), EngineFault::Unexplained),
+        (LsmError::Io(io::Error::other(format!("{:?}", system(Errno::IO)))), EngineFault::Unexplained),
+        (LsmError::Io(ErrorKind::UnexpectedEof.into()), EngineFault::Unexplained),
+        (LsmError::Io(system(Errno::NOSPC)), EngineFault::Refusal),
+        (LsmError::Io(ErrorKind::TimedOut.into()), EngineFault::Refusal),
+        (LsmError::Io(io::Error::other("something new")), EngineFault::Refusal),
     ];
     for (error, cause) in cases {
         let error = fjall::Error::Storage(error);
-        assert_eq!(Cause::of(&error), cause, "{error}");
+        assert_eq!(EngineFault::of(&error), cause, "{error}");
     }
-    assert_eq!(Cause::of(&std::fmt::Error), Cause::Refusal);
+    assert_eq!(EngineFault::of(&std::fmt::Error), EngineFault::Refusal);
 }
 
 #[test]
