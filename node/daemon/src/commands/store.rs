@@ -165,7 +165,7 @@ fn advice(Irreplaceable { problem, gap }: &Irreplaceable) -> &'static str {
             "nothing is changed: if you can bring the damaged file back, delete the mark and run `node check`. Otherwise `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again"
         }
         (_, Gap::DamagedBlock { .. } | Gap::EndsEarly { .. }) => {
-            "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, `node reindex --from-scratch` sets the old data aside. Or delete the files in `index` and run `node reindex`, which keeps the blocks below the damage"
+            "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, `node reindex --from-scratch` sets the old data aside. Or delete the node's files in `index` and run `node reindex`, which keeps the blocks below the damage"
         }
         _ => BRING_BACK,
     }
@@ -211,6 +211,7 @@ impl From<OpenError> for CommandError {
             OpenError::Store(error) => error.into(),
             OpenError::Irreplaceable(reason) => failure.with_hint(advice(&reason)),
             OpenError::DeadLink { .. } | OpenError::NotADirectory { .. } | OpenError::AbsentDisk { .. } => failure.with_hint(BRING_BACK),
+            OpenError::ForeignEntry { .. } => failure.with_hint("nothing is changed: rename or move it, or give the index a directory of its own. In sled's own `blobs`, move only the entries that are not numbers"),
             OpenError::HalfSetAside { .. } => failure.with_hint("make room, or check the permissions. The next command finishes the move, and the node begins at genesis"),
             OpenError::NoWorkingDirectory { .. } => failure.with_hint("nothing is lost: change to a directory that exists, and try again"),
             OpenError::Migration { .. } => failure.with_hint(REFUSED),
@@ -345,10 +346,10 @@ fn describe(outcome: &Checked) -> String {
 
 /// Checks without repairing. This is all that can be done on a read-only disk.
 fn check_only(location: &Location, args: &CheckArgs, bar: &Bar) -> Result<Checked> {
-    let shadow = match Shadow::if_read_only(location.data_dir())? {
+    let shadow = match Shadow::if_read_only(&location.store)? {
         Some(shadow) => shadow,
         // The old program may still be in use.
-        None if has_old_index(&location.store)? => Shadow::of(location.data_dir())?,
+        None if has_old_index(&location.store)? => Shadow::of(&location.store)?,
         None => return check(&location.store, location, args, bar),
     };
 

@@ -3,7 +3,7 @@
 
 use std::fs::{self, DirEntry, File};
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
@@ -18,7 +18,8 @@ use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 use super::config::StoreConfig;
 use super::error::{LockError, OpenError};
 use super::flat::{FlatError, FlatFiles, Kind, Position};
-use super::index::Engine;
+use super::index::{Engine, replacement};
+use super::ownership::{Maker, find_obstacle, index_entries};
 use super::{filters, tree};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};
 
@@ -29,17 +30,6 @@ pub const BLOCKS_DIRECTORY: &str = "blocks";
 pub const GENESIS_FILE: &str = "genesis";
 /// Marks the index as unusable, with the reason. It exists while a rebuild deletes the old index.
 pub const REBUILD_FILE: &str = "rebuild-index";
-
-/// The converted index, inside `index`. Its name says how far the conversion has come.
-pub const MIGRATION_COPYING: &str = "migration-copying";
-pub const MIGRATION_COPIED: &str = "migration-copied";
-pub const MIGRATION_MOVING: &str = "migration-moving";
-
-/// Whether the node makes an entry of this name in `index` or `blocks`. The others are the operator's.
-pub fn is_of_store(name: &str) -> bool {
-    let is_of_migration = [MIGRATION_COPYING, MIGRATION_COPIED, MIGRATION_MOVING].contains(&name);
-    Engine::any_owns(name) || Kind::any_owns(name) || is_of_migration
-}
 
 /// Takes the lock of a directory that is new, or belongs to this chain.
 pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
@@ -134,6 +124,49 @@ pub fn has_run(config: &StoreConfig) -> bool {
     !tree::is_absent(&config.directory.join(RULES_FILE))
 }
 
+/// The configured engine, or else that of an interrupted rebuild.
+pub fn wanted_engine(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
+    let mark = read_if_there(&config.directory.join(REBUILD_FILE))?;
+    Ok(config.engine.or_else(|| mark?.lines().nth(1)?.parse().ok()))
+}
+
+/// The engine that has made the index. The names of the other engines are the operator's.
+pub fn engine_of_index(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
+    let index = config.directory.join(INDEX_DIRECTORY);
+    if index.is_dir() {
+        fs::read_dir(&index).map_err(OpenError::io("read", &index))?;
+    }
+
+    let wanted = wanted_engine(config)?;
+    let is_proven =
+        |engine: &Engine| engine.is_proven_in(&index) || engine.is_proven_in(&index.join(replacement::MOVING));
+    if let Some(proven) = wanted.into_iter().chain(Engine::ALL).find(is_proven) {
+        return Ok(Some(proven));
+    }
+
+    // Names alone count only where an index of that engine is to be expected.
+    let had_index = has_run(config) || has_blocks(config).unwrap_or(true);
+    let is_expected = |engine: &Engine| had_index && wanted.is_none_or(|wanted| wanted == *engine);
+    Ok(Engine::ALL.into_iter().filter(is_expected).find(|engine| engine.is_likely_in(&index)))
+}
+
+/// Fails if `engine` would read or overwrite a foreign entry of `index`. `current` has made the index that is there.
+pub fn refuse_obstacles(index: &Path, current: Option<Engine>, engine: Engine) -> Result<(), OpenError> {
+    match find_obstacle(index, current, engine).map_err(OpenError::io("read", index))? {
+        Some(path) => Err(OpenError::ForeignEntry { path, engine }),
+        None => Ok(()),
+    }
+}
+
+/// Deletes the index that `engine` has made, and the undo data. Connecting the blocks makes both again.
+pub fn delete_index(config: &StoreConfig, engine: Option<Engine>) -> Result<(), OpenError> {
+    flat_files(config, Kind::Undo).delete_all()?;
+
+    let index = config.directory.join(INDEX_DIRECTORY);
+    let deleted = index_entries(&index, engine).and_then(|entries| tree::delete_entries(&index, &entries));
+    deleted.map_err(OpenError::io("empty", &index))
+}
+
 pub fn read_if_there(path: &Path) -> Result<Option<String>, OpenError> {
     match fs::read(path) {
         Ok(text) => Ok(Some(String::from_utf8_lossy(&text).into_owned())),
@@ -207,7 +240,7 @@ pub fn genesis_in(directory: &Path) -> Option<BlockHash> {
 }
 
 /// Whether a directory belongs to a node. One sign is enough, because the others may be damaged or deleted: the genesis
-/// file, the node's key, block files, or an index.
+/// file, the node's key, block files, or an index. A database of sled is not a sign, because many programs have one.
 /// Fails if the system refuses to show that, perhaps because the files belong to another user.
 pub fn belongs_to_node(directory: &Path) -> Result<bool, OpenError> {
     let is_key =
@@ -216,7 +249,7 @@ pub fn belongs_to_node(directory: &Path) -> Result<bool, OpenError> {
     Ok(text_of(directory, GENESIS_FILE)?.trim().parse::<BlockHash>().is_ok()
         || is_key(&text_of(directory, KEY_FILE)?)
         || blocks.any(|entry| entry.file_name().to_str().is_some_and(|name| Kind::Block.number_of(name).is_some()))
-        || Engine::found_in(&directory.join(INDEX_DIRECTORY)).is_some())
+        || Engine::proven_in(&directory.join(INDEX_DIRECTORY)).is_some_and(|engine| engine != Engine::Sled))
 }
 
 /// The text of a small file; empty if it is missing or damaged.
@@ -271,15 +304,19 @@ pub fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
 pub fn act_as_owner(data_dir: &Path) -> Option<OtherUser> {
     // fjall uses the whole path, which may lead through a directory that only root can enter.
     let data_dir = &std::path::absolute(data_dir).ok()?;
+    let index = data_dir.join(INDEX_DIRECTORY);
+    let engine = Engine::found_in(&index);
     let owner = OtherUser::owner_of(data_dir)?;
 
-    let can_use_part = |name: &str| match tree::entries(&data_dir.join(name), &is_of_store) {
-        Ok(entries) => entries.iter().all(|entry| tree::can_write_all(&entry.path())),
+    let can_use_part = |entries: io::Result<Vec<PathBuf>>| match entries {
+        Ok(entries) => entries.iter().all(|path| tree::can_write_all(path)),
         Err(error) => error.kind() != ErrorKind::PermissionDenied,
     };
     let can_use_files = [LOCK_FILE, GENESIS_FILE].iter().all(|name| tree::can_write_all(&data_dir.join(name)));
+    let can_use_index = can_use_part(index_entries(&index, engine));
+    let can_use_blocks = can_use_part(Maker::FlatFiles.entries_in(&data_dir.join(BLOCKS_DIRECTORY)));
 
-    (can_use_files && can_use_part(INDEX_DIRECTORY) && can_use_part(BLOCKS_DIRECTORY)).then_some(owner)
+    (can_use_files && can_use_index && can_use_blocks).then_some(owner)
 }
 
 /// The permissions of the group and all others to read a file, and to enter a directory.
@@ -340,11 +377,30 @@ fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
 /// Closes an entry of the data directory. A link may lead to anybody's file, so it counts only where it puts `blocks`
 /// or `index` on another disk.
 fn close_node_file(path: &Path) -> io::Result<()> {
-    let is_store_directory = (path.ends_with(BLOCKS_DIRECTORY) || path.ends_with(INDEX_DIRECTORY)) && path.is_dir();
-    if path.is_symlink() && !is_store_directory {
-        return Ok(());
+    if path.ends_with(BLOCKS_DIRECTORY) && path.is_dir() {
+        close_part(path, &Maker::FlatFiles.entries_in(path)?)
+    } else if path.ends_with(INDEX_DIRECTORY) && path.is_dir() {
+        close_part(path, &index_entries(path, Engine::proven_in(path))?)
+    } else {
+        close_unless_link(path)
     }
-    close_tree_to_others(path)
+}
+
+/// Closes the node's entries of `blocks` or `index`. The directory stays open if others need it to reach further entries.
+fn close_part(part: &Path, own: &[PathBuf]) -> io::Result<()> {
+    let mut outcome = Ok(());
+    for path in own {
+        outcome = outcome.and(close_unless_link(path));
+    }
+
+    if tree::entries(part)?.len() == own.len() {
+        outcome = outcome.and(close_to_others(part));
+    }
+    outcome
+}
+
+fn close_unless_link(path: &Path) -> io::Result<()> {
+    if path.is_symlink() { Ok(()) } else { close_tree_to_others(path) }
 }
 
 /// Whether somebody else may need a file that is not the node's. Nobody shares configuration files, logs, hidden files,

@@ -37,6 +37,8 @@ pub enum OpenError {
     DeadLink { link: PathBuf, target: PathBuf },
     #[error("{} is a file, but must be a directory", path.display())]
     NotADirectory { path: PathBuf },
+    #[error("{} is not the node's, and the index engine {engine} would take it for its own", path.display())]
+    ForeignEntry { path: PathBuf, engine: Engine },
     #[error("cannot finish the change to the verified store: the empty file {} is missing", mark.display())]
     AbsentDisk { mark: PathBuf },
     /// The operator has given the store up, and a part of it has moved.

@@ -8,7 +8,7 @@ use tally_process::files::FileLock;
 
 use super::config::StoreConfig;
 use super::coverage::has_first_block;
-use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, read_if_there};
+use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, engine_of_index, read_if_there, refuse_obstacles};
 use super::error::OpenError;
 use super::index::{Engine, IndexStore, Table, fjall};
 use super::problem::Problem;
@@ -41,11 +41,12 @@ pub struct Findings {
 /// Fails if the index may be sound, but this process cannot read it.
 pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) -> Result<Findings, OpenError> {
     let path = config.directory.join(INDEX_DIRECTORY);
-    let Some(engine) = Engine::of_files_in(&path)? else {
+    let Some(engine) = engine_of_index(config)? else {
         let problem = if tree::is_absent(&path) { Problem::MissingIndex(path) } else { Problem::EmptyIndex(path) };
         return Ok(Findings { problem: Some(problem), ..Findings::default() });
     };
     check_drive(config, engine)?;
+    refuse_obstacles(&path, Some(engine), engine)?;
 
     let is_copy = engine.writes_when_opened() && (config.prune_target.is_some() || !has_first_block(config)?);
     let mut findings = Findings { engine: Some(engine), is_copy, ..Findings::default() };

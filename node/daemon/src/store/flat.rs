@@ -18,6 +18,7 @@ use tally_primitives::sync::lock;
 use tally_process::files::remove_if_there;
 use tally_process::system::{FileExt, UNREADABLE, sync_directory};
 
+use super::ownership::Maker;
 use super::tree;
 use crate::machine::{self, failpoint};
 
@@ -64,12 +65,8 @@ impl Kind {
     }
 
     pub fn number_of(self, file_name: &str) -> Option<u32> {
-        file_name.strip_prefix(self.stem())?.strip_prefix('-')?.strip_suffix(".dat")?.parse().ok()
-    }
-
-    /// Whether this is the name of a file of either kind.
-    pub fn any_owns(file_name: &str) -> bool {
-        [Self::Block, Self::Undo].into_iter().any(|kind| kind.number_of(file_name).is_some())
+        let number = file_name.strip_prefix(self.stem())?.strip_prefix('-')?.strip_suffix(".dat")?.parse().ok()?;
+        (self.file_name(number) == file_name).then_some(number)
     }
 }
 
@@ -217,16 +214,11 @@ impl FlatFiles {
 
     /// The numbers of the files that exist, lowest first.
     pub fn numbers(&self) -> Result<Vec<u32>> {
-        if tree::is_absent(&self.directory) {
-            return Ok(Vec::new());
-        }
-
         let failed = |source| FlatError::Io { action: "listing", path: self.directory.clone(), source };
-        let mut numbers = Vec::new();
-        for entry in std::fs::read_dir(&self.directory).map_err(failed)? {
-            let name = entry.map_err(failed)?.file_name();
-            numbers.extend(name.to_str().and_then(|name| self.kind.number_of(name)));
-        }
+        let files = Maker::FlatFiles.entries_in(&self.directory).map_err(failed)?;
+
+        let mut numbers: Vec<u32> =
+            files.iter().filter_map(|path| self.kind.number_of(path.file_name()?.to_str()?)).collect();
         numbers.sort_unstable();
         Ok(numbers)
     }

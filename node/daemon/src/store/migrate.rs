@@ -1,16 +1,9 @@
 //! Converts an index of version 4. Its rows by address begin with the whole lock, and its history has amounts of eight
 //! bytes. Every new row follows from an old one, so pruned nodes and those from a snapshot need no blocks.
 //!
-//! The old index is only read until the new one is complete, so neither a kill nor a full disk loses anything. All of it
-//! happens inside `index`, which may be a link or a disk of its own. The name of one directory says how far it has come:
-//!
-//! 1. The rows are copied into `migration-copying`. That index is closed, opened again, and compared with what was written.
-//! 2. It is renamed to `migration-copied`, and the old index's files are deleted.
-//! 3. It is renamed to `migration-moving`, and its files move up into `index`.
-//!
-//! The next start repeats step 1, or finishes steps 2 and 3 ([`finish`]).
+//! The rows are copied into a new index, which is closed, opened again, and compared with what was written. Only then does
+//! it [replace](replacement) the old one.
 
-use std::fs;
 use std::io;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -19,17 +12,15 @@ use serde::{Deserialize, Serialize};
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::Amount;
-use tally_process::system::{free_bytes, sync_directory};
+use tally_process::system::free_bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::directory::{
-    INDEX_DIRECTORY, MIGRATION_COPIED as COPIED, MIGRATION_COPYING as COPYING, MIGRATION_MOVING as MOVING,
-};
+use super::directory::INDEX_DIRECTORY;
 use super::error::OpenError;
+use super::index::replacement::{self, COPIED, COPYING};
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
 use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
 use super::{Store, damaged, tree};
-use crate::machine::failpoint;
 
 /// Bytes of keys and values in one commit.
 const BATCH_BYTES: usize = 16 << 20;
@@ -74,7 +65,7 @@ pub fn migrate(old: Store, engine: Engine, progress: Progress<'_>) -> Result<(),
     let index = directory.join(INDEX_DIRECTORY);
     let migrated = copy(&index, engine, old.inner.index.as_ref(), progress).and_then(|()| {
         drop(old);
-        Ok(advance(&index, COPYING, COPIED)?)
+        Ok(replacement::advance(&index, COPYING, COPIED)?)
     });
 
     // After a failure, this frees the space of the copy.
@@ -89,37 +80,11 @@ pub fn migrate(old: Store, engine: Engine, progress: Progress<'_>) -> Result<(),
 /// Replaces the old index by a complete copy, or deletes an incomplete one.
 pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
     let index = data_dir.join(INDEX_DIRECTORY);
-    let finish = || {
-        if index.join(COPYING).exists() {
-            fs::remove_dir_all(index.join(COPYING))?;
-        }
-        if let Some(engine) = Engine::found_in(&index.join(COPIED)) {
-            tree::delete_entries(&index, &|name| engine.owns(name))?;
-            advance(&index, COPIED, MOVING)?;
-        }
-        if index.join(MOVING).exists() { move_new_files(&index) } else { Ok(()) }
-    };
-    finish().map_err(|source| OpenError::Io { action: "finish converting", path: index.clone(), source })
+    replacement::finish(&index).map_err(OpenError::io("finish replacing", &index))
 }
 
-/// Begins the next step. What was done before survives a power cut, and so does the new name.
-fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
-    failpoint::hit("migrate.advance")?;
-    sync_directory(index)?;
-    fs::rename(index.join(from), index.join(to))?;
-    sync_directory(index)
-}
-
-fn move_new_files(index: &Path) -> io::Result<()> {
-    let moving = index.join(MOVING);
-    tree::move_entries(&moving, index, &|_| true)?;
-    fs::remove_dir_all(moving)?;
-    sync_directory(index)
-}
-
-/// Step 1.
 fn copy(index: &Path, engine: Engine, old: &dyn IndexStore, progress: Progress<'_>) -> Result<(), Failure> {
-    check_space(index)?;
+    check_space(index, engine)?;
     let total = count_rows(old).map_err(|error| Failure::Old(error.into()))?;
 
     let open = || engine.open(&index.join(COPYING)).map_err(new_index_failed);
@@ -155,8 +120,8 @@ fn count_rows(index: &dyn IndexStore) -> Result<u64, IndexError> {
 }
 
 /// The new index is smaller than the old one, but an engine needs room to merge.
-fn check_space(index: &Path) -> Result<(), Failure> {
-    let needed = tree::directory_bytes(index);
+fn check_space(index: &Path, engine: Engine) -> Result<(), Failure> {
+    let needed = tree::total_bytes(&engine.entries_in(index)?);
     match free_bytes(index) {
         Some(free) if free < needed => Err(Failure::New(format!(
             "that needs {} MB of free space, and the disk has {} MB",

@@ -24,6 +24,7 @@ pub mod holdings;
 pub mod index;
 mod migrate;
 pub mod open;
+mod ownership;
 pub mod problem;
 pub mod prune;
 pub mod query;
@@ -64,7 +65,7 @@ use damage::DamageReports;
 use failure::Failure;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
-use index::{IndexStore, Range, Table, end_of};
+use index::{Engine, IndexStore, Range, Table, end_of};
 use records::{Content, Meta, TagKey};
 use writer::Progress;
 
@@ -202,7 +203,9 @@ impl Store {
     pub fn bytes_on_disk(&self) -> u64 {
         let files = [&self.inner.blocks, &self.inner.undo];
         let flat: u64 = files.iter().filter_map(|files| files.bytes().ok()).sum();
-        flat + tree::directory_bytes(&self.inner.directory.join(directory::INDEX_DIRECTORY))
+
+        let index = self.inner.directory.join(directory::INDEX_DIRECTORY);
+        flat + tree::total_bytes(&ownership::index_entries(&index, Engine::found_in(&index)).unwrap_or_default())
     }
 }
 

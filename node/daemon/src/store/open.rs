@@ -13,12 +13,13 @@ use tally_process::files::{FileLock, Readers, replace};
 use super::config::StoreConfig;
 use super::coverage::{find_gap, find_gap_after_takeover};
 use super::directory::{
-    self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, flat_files, has_run, read_if_there, remove_if_there,
+    self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, delete_index, engine_of_index, has_run, refuse_obstacles,
+    remove_if_there, wanted_engine,
 };
 use super::error::OpenError;
 use super::examine::{Findings, Occasion, check_drive, describe, examine, twice_if_damaged};
-use super::flat::{Kind, ScanReport};
-use super::index::{Engine, IndexBatch, MemoryIndex};
+use super::flat::ScanReport;
+use super::index::{Engine, IndexBatch, MemoryIndex, strays};
 use super::migrate::{self, Progress};
 use super::problem::{Gap, Irreplaceable, Problem};
 use super::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
@@ -75,6 +76,13 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
     }
 }
 
+/// The engines of an index that is replaced.
+#[derive(Clone, Copy)]
+struct Engines {
+    old: Option<Engine>,
+    new: Engine,
+}
+
 /// A data directory that no other process can use. Its store is closed.
 pub struct LockedDirectory<'a> {
     config: &'a StoreConfig,
@@ -85,7 +93,7 @@ impl<'a> LockedDirectory<'a> {
     /// Takes the lock, and finishes what an earlier process has decided and begun. Until then files may be missing.
     pub fn lock(config: &'a StoreConfig) -> Result<Self> {
         let lock = Arc::new(directory::lock_own(config)?);
-        set_aside::finish(&config.directory)?;
+        set_aside::finish(config)?;
         directory::require_directories(&config.directory)?;
         takeover::finish(config)?;
         migrate::finish(&config.directory)?;
@@ -102,11 +110,10 @@ impl<'a> LockedDirectory<'a> {
         self.inspect(occasion)?.open(progress)
     }
 
-    /// Begins a store in a directory that has none any more. `earlier` is the engine of the last one.
-    pub(super) fn open_new(&self, earlier: Option<Engine>) -> Result<Opened> {
-        let engine = self.choose_engine(earlier)?;
+    /// Begins a store in a directory that has none any more.
+    pub(super) fn open_new(&self, engine: Engine) -> Result<Opened> {
         directory::complete(self.config)?;
-        self.begin(engine)
+        self.begin(Engines { old: None, new: engine })
     }
 
     /// Replaces the store by its second store, which must be sound.
@@ -118,14 +125,12 @@ impl<'a> LockedDirectory<'a> {
         self.config.directory.join(INDEX_DIRECTORY)
     }
 
-    /// The configured engine, or else that of the old index.
-    fn choose_engine(&self, found: Option<Engine>) -> Result<Engine> {
-        let mark = read_if_there(&self.config.directory.join(REBUILD_FILE))?;
-        let marked = mark.and_then(|text| text.lines().nth(1)?.parse().ok());
-
-        let engine =
-            self.config.engine.or(marked).or(found).unwrap_or_else(|| Engine::default_in(&self.config.directory));
-        check_drive(self.config, engine).map(|()| engine)
+    /// The configured engine, or else that of the old index. Fails if it cannot work here.
+    pub(super) fn choose_engine(&self, old: Option<Engine>) -> Result<Engine> {
+        let engine = wanted_engine(self.config)?.or(old).unwrap_or_else(|| Engine::default_in(&self.config.directory));
+        check_drive(self.config, engine)?;
+        refuse_obstacles(&self.index(), old, engine)?;
+        Ok(engine)
     }
 
     /// Continues with the index that is there. `examined` has it open already.
@@ -141,38 +146,33 @@ impl<'a> LockedDirectory<'a> {
         Ok(Opened { store, rebuild: None, recovered })
     }
 
-    fn begin(&self, engine: Engine) -> Result<Opened> {
+    fn begin(&self, engines: Engines) -> Result<Opened> {
         if has_run(self.config) {
             tracing::warn!("the directories of the blocks and of the index are both gone; beginning at genesis");
         }
 
         // Until a node has run, a kill leaves an unused directory.
         remove_if_there(&self.config.directory.join(RULES_FILE))?;
-        self.delete_index()?;
-        self.make_index(engine, Rebuilding::No)
+        delete_index(self.config, engines.old)?;
+        self.make_index(engines.new, Rebuilding::No)
     }
 
     /// Replaces the index by a new one, in which all blocks of the files are stored but not connected.
-    fn rebuild(&self, engine: Engine, problem: &Problem) -> Result<Opened> {
+    fn rebuild(&self, engines: Engines, problem: &Problem) -> Result<Opened> {
         hit("rebuild.begin")?;
         let mark = self.config.directory.join(REBUILD_FILE);
-        write_mark(&mark, engine).map_err(OpenError::io("write", &mark))?;
+        write_mark(&mark, engines.new).map_err(OpenError::io("write", &mark))?;
 
-        self.delete_index()?;
+        delete_index(self.config, engines.old)?;
         hit("rebuild.removed")?;
 
-        let opened = self.make_index(engine, Rebuilding::Searching)?;
+        let opened = self.make_index(engines.new, Rebuilding::Searching)?;
         hit("rebuild.scanned")?;
         Ok(Opened { rebuild: Some(problem.clone()), ..opened })
     }
 
-    /// Connecting the blocks makes the undo data again, so they go too.
-    fn delete_index(&self) -> Result<()> {
-        flat_files(self.config, Kind::Undo).delete_all()?;
-        tree::delete_entries(&self.index(), &Engine::any_owns).map_err(OpenError::io("empty", &self.index()))
-    }
-
     fn make_index(&self, engine: Engine, rebuilding: Rebuilding) -> Result<Opened> {
+        strays::free_names(&self.index(), engine)?;
         let meta = new_meta(self.config, rebuilding);
         let store = Store::assemble(self.config, engine.open(&self.index())?, TagKey::random()?, &self.lock, meta);
 
@@ -220,11 +220,11 @@ impl Inspection<'_> {
         }
     }
 
-    /// Returns the engine of the new index.
-    fn close_for_new_index(self) -> Result<Engine> {
-        let engine = self.directory.choose_engine(self.findings.engine)?;
+    fn close_for_new_index(self) -> Result<Engines> {
+        let old = self.findings.engine;
+        let new = self.directory.choose_engine(old)?;
         directory::complete(self.directory.config)?;
-        Ok(engine)
+        Ok(Engines { old, new })
     }
 
     /// `loss` names a file that has lost blocks.
@@ -282,10 +282,10 @@ impl Store {
     /// the old store.
     pub fn start_from_scratch(config: &StoreConfig, second: SecondStore) -> Result<PathBuf> {
         let locked = LockedDirectory { config, lock: Arc::new(directory::lock_own(config)?) };
-        let engine = locked.choose_engine(Engine::of_files_in(&locked.index()).ok().flatten())?;
+        let engine = locked.choose_engine(engine_of_index(config)?)?;
 
-        let kept = set_aside::set_aside(&config.directory, second)?;
-        locked.open_new(Some(engine))?;
+        let kept = set_aside::set_aside(config, second)?;
+        locked.open_new(engine)?;
         Ok(kept)
     }
 }

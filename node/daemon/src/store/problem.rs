@@ -12,8 +12,8 @@ use super::index::Engine;
 pub enum Problem {
     #[error("{} is missing", .0.display())]
     MissingIndex(PathBuf),
-    /// The directory has no file of an engine. It may be a mount point without its disk.
-    #[error("{} is empty", .0.display())]
+    /// The directory may be a mount point without its disk.
+    #[error("{} is empty, or has no files of an index", .0.display())]
     EmptyIndex(PathBuf),
     /// A rebuild or the load of a snapshot was interrupted before the index had its coins.
     #[error("{} was not finished", .0.display())]

@@ -11,11 +11,14 @@ use std::path::{Path, PathBuf};
 use tally_process::files::{create_directory, sync_name};
 use tally_process::system::{can_write, free_bytes, mount_point};
 
+use super::config::StoreConfig;
 use super::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, SECOND_DIRECTORY, SET_ASIDE_DIRECTORY,
-    is_of_store,
+    engine_of_index,
 };
 use super::error::OpenError;
+use super::index::Engine;
+use super::ownership::{Maker, index_entries};
 use super::tree;
 
 const MOVING: &str = "moving";
@@ -31,13 +34,17 @@ pub enum SecondStore {
 }
 
 /// Returns the directory that has the store afterwards. The data directory must be locked.
-pub fn set_aside(data_dir: &Path, second: SecondStore) -> Result<PathBuf, OpenError> {
+pub fn set_aside(config: &StoreConfig, second: SecondStore) -> Result<PathBuf, OpenError> {
+    let data_dir = &config.directory;
     let moving = data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING);
     let begin = || {
         create_directory(&moving)?;
         sync_name(&moving)?;
         sync_name(&data_dir.join(SET_ASIDE_DIRECTORY))
     };
+
+    // After an interruption, the file that identifies the engine may have moved.
+    let engine = Engine::proven_in(&moving.join(INDEX_DIRECTORY)).or(engine_of_index(config)?);
 
     // Once it has begun, there is no way back.
     for part in PARTS.map(|name| data_dir.join(name)) {
@@ -47,48 +54,50 @@ pub fn set_aside(data_dir: &Path, second: SecondStore) -> Result<PathBuf, OpenEr
     }
     begin().map_err(OpenError::io("make the directory", &moving))?;
 
-    move_store(data_dir, &moving, second).map_err(|source| OpenError::HalfSetAside { path: moving, source })
+    move_store(data_dir, &moving, engine, second).map_err(|source| OpenError::HalfSetAside { path: moving, source })
 }
 
-pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
-    if data_dir.join(SET_ASIDE_DIRECTORY).join(MOVING).exists() {
+pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
+    if config.directory.join(SET_ASIDE_DIRECTORY).join(MOVING).exists() {
         // If the second store was to move, it has moved first.
-        let kept = set_aside(data_dir, SecondStore::Stays)?;
+        let kept = set_aside(config, SecondStore::Stays)?;
         tracing::warn!(path = %kept.display(), "finished setting the old store aside; the node begins at genesis");
     }
     Ok(())
 }
 
-fn move_store(data_dir: &Path, moving: &Path, second: SecondStore) -> io::Result<PathBuf> {
+fn move_store(data_dir: &Path, moving: &Path, engine: Option<Engine>, second: SecondStore) -> io::Result<PathBuf> {
     if second == SecondStore::Moves {
-        tree::move_entries(data_dir, moving, &|name| name == SECOND_DIRECTORY)?;
+        tree::move_entries(data_dir, moving, &[data_dir.join(SECOND_DIRECTORY)])?;
     }
-    for name in PARTS {
-        move_part(&data_dir.join(name), &moving.join(name))?;
-    }
+    move_part(&data_dir.join(INDEX_DIRECTORY), &moving.join(INDEX_DIRECTORY), |index| index_entries(index, engine))?;
+    move_part(&data_dir.join(BLOCKS_DIRECTORY), &moving.join(BLOCKS_DIRECTORY), |blocks| {
+        Maker::FlatFiles.entries_in(blocks)
+    })?;
 
     // Without its file of rules, the data directory counts as unused.
     tree::copy_file(&data_dir.join(GENESIS_FILE), &moving.join(GENESIS_FILE))?;
-    tree::move_entries(data_dir, moving, &|name| [REBUILD_FILE, RULES_FILE].contains(&name))?;
+    tree::move_entries(data_dir, moving, &[REBUILD_FILE, RULES_FILE].map(|name| data_dir.join(name)))?;
     give_number(moving)
 }
 
 /// Files on another disk are copied. If there is no room for that, they are set aside on their own disk.
-fn move_part(part: &Path, target: &Path) -> io::Result<()> {
+fn move_part(part: &Path, target: &Path, own_entries: impl Fn(&Path) -> io::Result<Vec<PathBuf>>) -> io::Result<()> {
     if !part.is_dir() {
         // It may be a link to a disk that is gone.
         return if tree::is_absent(part) { Ok(()) } else { fs::rename(part, target) };
     }
 
+    let entries = own_entries(part)?;
     let on_own_disk = part.join(SET_ASIDE_DIRECTORY).join(MOVING);
     let disk = mount_point(target)?;
     let has_room =
-        disk == mount_point(part)? || free_bytes(&disk).is_none_or(|free| free > 2 * tree::directory_bytes(part));
+        disk == mount_point(part)? || free_bytes(&disk).is_none_or(|free| free > 2 * tree::total_bytes(&entries));
     if target.exists() || (has_room && !on_own_disk.exists()) {
-        return tree::move_entries(part, target, &is_of_store);
+        return tree::move_entries(part, target, &entries);
     }
 
-    tree::move_entries(part, &on_own_disk, &is_of_store)?;
+    tree::move_entries(part, &on_own_disk, &entries)?;
     let kept = give_number(&on_own_disk)?;
     tracing::warn!(path = %kept.display(), "the data directory has no room, so these old files stay on their own disk");
     Ok(())

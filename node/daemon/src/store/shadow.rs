@@ -1,19 +1,20 @@
 //! A temporary copy of a data directory.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use tally_process::files::FileLock;
 use tally_process::system::can_write;
 
 use super::config::StoreConfig;
-use super::directory::{BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, share_lock};
+use super::directory::{
+    BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, engine_of_index, flat_files, share_lock,
+};
 use super::error::OpenError;
 use super::flat::Kind;
 use super::index::fjall::is_table;
+use super::ownership::{Maker, index_entries};
 use super::temporary::TemporaryDirectory;
-use super::tree::{copy_file, copy_tree};
+use super::tree::{copy_entries, copy_file};
 
 /// `node check` opens this if the original cannot or must not be written: a check connects the latest blocks, and
 /// converts an old index. Finished files are links in it. Dropping this removes it.
@@ -24,11 +25,12 @@ pub struct Shadow {
 }
 
 impl Shadow {
-    pub fn if_read_only(directory: &Path) -> Result<Option<Self>, OpenError> {
-        if can_write(directory) { Ok(None) } else { Self::of(directory).map(Some) }
+    pub fn if_read_only(config: &StoreConfig) -> Result<Option<Self>, OpenError> {
+        if can_write(&config.directory) { Ok(None) } else { Self::of(config).map(Some) }
     }
 
-    pub fn of(directory: &Path) -> Result<Self, OpenError> {
+    pub fn of(config: &StoreConfig) -> Result<Self, OpenError> {
+        let directory = &config.directory;
         let lock = share_lock(directory)?;
         let failed = |path: &Path| OpenError::io("copy", path);
         let copy = TemporaryDirectory::new().map_err(failed(directory))?;
@@ -38,12 +40,18 @@ impl Shadow {
         }
 
         let blocks = directory.join(BLOCKS_DIRECTORY);
-        let growing = newest_files(&blocks).map_err(failed(&blocks))?;
-        let is_finished = |path: &Path| !growing.iter().any(|file| file == path);
-        copy_tree(&blocks, &copy.path().join(BLOCKS_DIRECTORY), &is_finished).map_err(failed(&blocks))?;
+        if blocks.exists() {
+            let growing = newest_files(config)?;
+            let is_finished = |path: &Path| !growing.iter().any(|file| file == path);
+            let files = Maker::FlatFiles.entries_in(&blocks).map_err(failed(&blocks))?;
+            copy_entries(&files, &copy.path().join(BLOCKS_DIRECTORY), &is_finished).map_err(failed(&blocks))?;
+        }
 
         let index = directory.join(INDEX_DIRECTORY);
-        copy_tree(&index, &copy.path().join(INDEX_DIRECTORY), &is_table).map_err(failed(&index))?;
+        if index.exists() {
+            let entries = index_entries(&index, engine_of_index(config)?).map_err(failed(&index))?;
+            copy_entries(&entries, &copy.path().join(INDEX_DIRECTORY), &is_table).map_err(failed(&index))?;
+        }
         Ok(Self { original: directory.to_owned(), copy, _lock: lock })
     }
 
@@ -58,17 +66,11 @@ impl Shadow {
 }
 
 /// The last file of each kind. It may end with a torn record, which opening the store removes, so it is copied.
-fn newest_files(blocks: &Path) -> io::Result<Vec<PathBuf>> {
+fn newest_files(config: &StoreConfig) -> Result<Vec<PathBuf>, OpenError> {
     let mut newest = Vec::new();
-    if !blocks.exists() {
-        return Ok(newest);
-    }
     for kind in [Kind::Block, Kind::Undo] {
-        let mut last = None;
-        for entry in fs::read_dir(blocks)? {
-            last = last.max(entry?.file_name().to_str().and_then(|name| kind.number_of(name)));
-        }
-        newest.extend(last.map(|number| blocks.join(kind.file_name(number))));
+        let files = flat_files(config, kind);
+        newest.extend(files.numbers()?.last().map(|number| files.path(*number)));
     }
     Ok(newest)
 }

@@ -23,12 +23,14 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_process::files::sync_name;
 
-use super::directory::{INDEX_DIRECTORY, RULES_FILE, act_as_owner, flat_files, remove_if_there};
+use super::directory::{
+    INDEX_DIRECTORY, RULES_FILE, act_as_owner, delete_index, engine_of_index, flat_files, remove_if_there,
+};
 use super::flat::{FlatError, Kind};
 use super::index::{Engine, IndexBatch, Table};
 use super::query::View;
 use super::records::{self, Meta, Rebuilding, SnapshotBase};
-use super::{Decision, LockedDirectory, Occasion, OpenError, Store, StoreConfig, damaged, tree};
+use super::{Decision, LockedDirectory, Occasion, OpenError, Store, StoreConfig, damaged};
 
 type Result<T, E = SnapshotError> = std::result::Result<T, E>;
 
@@ -268,13 +270,14 @@ pub fn load(
     let _owner = act_as_owner(&config.directory);
     let locked = lock_if_without_chain(config)?;
     let locked = locked.ok_or_else(|| SnapshotError::NotEmpty { directory: config.directory.clone() })?;
-    let engine = Engine::found_in(&config.directory.join(INDEX_DIRECTORY));
-    discard(config)?;
+    let old_engine = engine_of_index(config)?;
+    let engine = locked.choose_engine(old_engine)?;
+    discard(config, old_engine)?;
 
     let store = locked.open_new(engine)?.store;
     let outcome = Loading { store, file, head: head.clone(), batch: IndexBatch::default() }.run(params, now, progress);
     if outcome.is_err() {
-        discard(config)?;
+        discard(config, Some(engine))?;
     }
     outcome.map(|()| head)
 }
@@ -304,14 +307,13 @@ fn lock_if_without_chain(config: &StoreConfig) -> Result<Option<LockedDirectory<
 }
 
 /// Deletes such a store, so that the directory is unused again.
-fn discard(config: &StoreConfig) -> Result<()> {
+fn discard(config: &StoreConfig, engine: Option<Engine>) -> Result<()> {
     remove_if_there(&config.directory.join(RULES_FILE))?;
     flat_files(config, Kind::Block).delete_all()?;
-    flat_files(config, Kind::Undo).delete_all()?;
+    delete_index(config, engine)?;
 
+    // A link or a mount point stays, and so does a directory with other files.
     let index = config.directory.join(INDEX_DIRECTORY);
-    tree::delete_entries(&index, &Engine::any_owns).map_err(failed("empty", &index))?;
-    // A link or a mount point stays.
     if !index.is_symlink() {
         let _ = std::fs::remove_dir(&index);
     }

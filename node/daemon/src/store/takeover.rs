@@ -13,10 +13,13 @@ use std::path::{Path, PathBuf};
 use tally_process::files::{Readers, create_directory, remove_if_there, replace, sync_name};
 
 use super::config::StoreConfig;
-use super::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, flat_files};
+use super::directory::{
+    BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, delete_index, flat_files, refuse_obstacles,
+};
 use super::error::OpenError;
 use super::flat::Kind;
 use super::index::Engine;
+use super::ownership::Maker;
 use super::tree;
 
 /// The file of the second store that says why it replaces the first.
@@ -51,12 +54,14 @@ pub fn require_readable(config: &StoreConfig) -> Result<(), OpenError> {
 /// The data directory must be locked, both stores must be closed, and the second one must be sound.
 pub fn take_over(config: &StoreConfig) -> Result<(), OpenError> {
     let index = config.directory.join(INDEX_DIRECTORY);
+    let second = second_store(config);
+    engine_to_delete(&index, &second.directory.join(INDEX_DIRECTORY))?;
+
     create_directory(&index).and_then(|()| sync_name(&index)).map_err(OpenError::io("make the directory", &index))?;
     for mark in marks(&config.directory) {
         replace(&mark, b"", Readers::Owner).map_err(OpenError::io("write", &mark))?;
     }
 
-    let second = second_store(config);
     let begun = advance(&second.directory, INDEX_DIRECTORY, CHECKED);
     begun.map_err(OpenError::io("replace the store by", &second.directory))?;
     finish(config)
@@ -75,10 +80,12 @@ pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
     }
 
     if second.join(CHECKED).exists() {
+        let engine = engine_to_delete(&first.join(INDEX_DIRECTORY), &second.join(CHECKED))?;
+
         // Perhaps no peer has the newest blocks yet. Their undo data may come from wrong coins, and are made again.
         flat_files(&second_store(config), Kind::Block).adopt(&first.join(BLOCKS_DIRECTORY))?;
-        flat_files(config, Kind::Undo).delete_all()?;
-        delete_index(first).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
+        delete_index(config, engine)?;
+        remove_if_there(&first.join(REBUILD_FILE)).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
     }
     move_up(second, first).map_err(failed())
 }
@@ -88,18 +95,29 @@ fn advance(second: &Path, from: &str, to: &str) -> io::Result<()> {
     sync_name(&second.join(to))
 }
 
-fn delete_index(first: &Path) -> io::Result<()> {
-    remove_if_there(&first.join(REBUILD_FILE))?;
-    tree::delete_entries(&first.join(INDEX_DIRECTORY), &Engine::any_owns)
+/// The engine of the first index. If that is too damaged to show one, it is that of the second, whose files take its place.
+/// Fails if they would meet a foreign entry.
+fn engine_to_delete(first_index: &Path, second_index: &Path) -> Result<Option<Engine>, OpenError> {
+    let new = Engine::found_in(second_index);
+    let old = new.into_iter().chain(Engine::ALL).find(|engine| engine.is_proven_in(first_index));
+
+    if let Some(new) = new {
+        refuse_obstacles(first_index, old, new)?;
+    }
+    Ok(old.or(new))
 }
 
 fn move_up(second: &Path, first: &Path) -> io::Result<()> {
     let blocks = second.join(BLOCKS_DIRECTORY);
     if blocks.exists() {
-        tree::move_entries(&blocks, &first.join(BLOCKS_DIRECTORY), &Kind::any_owns)?;
+        tree::move_entries(&blocks, &first.join(BLOCKS_DIRECTORY), &Maker::FlatFiles.entries_in(&blocks)?)?;
         fs::remove_dir_all(blocks)?;
     }
-    tree::move_entries(&second.join(MOVING), &first.join(INDEX_DIRECTORY), &Engine::any_owns)?;
+
+    let index = second.join(MOVING);
+    if let Some(engine) = Engine::of_own_directory(&index)? {
+        tree::move_entries(&index, &first.join(INDEX_DIRECTORY), &engine.entries_in(&index)?)?;
+    }
 
     remove_if_there(&second.join(VERDICT_FILE))?;
     fs::remove_dir_all(second)?;

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tally_process::files::{create_directory, list_directory, remove_if_there, sync_name};
 use tally_process::system::{bytes_on_disk, link_file, sync_directory};
@@ -26,34 +26,33 @@ pub fn can_write_all(path: &Path) -> bool {
     }
 }
 
-/// Size of all files in a directory and its subdirectories, without their holes; 0 if it cannot be read.
-pub fn directory_bytes(directory: &Path) -> u64 {
-    let bytes = |entry: fs::DirEntry| {
-        let metadata = entry.metadata().ok()?;
-        Some(if metadata.is_dir() { directory_bytes(&entry.path()) } else { bytes_on_disk(&metadata) })
+/// Size of these files and of all below these directories, without their holes. What cannot be read counts as 0.
+pub fn total_bytes(paths: &[PathBuf]) -> u64 {
+    let bytes = |path: &PathBuf| {
+        let found = path.symlink_metadata().ok()?;
+        Some(if found.is_dir() { total_bytes(&entries(path).ok()?) } else { bytes_on_disk(&found) })
     };
-    fs::read_dir(directory).into_iter().flatten().flatten().filter_map(bytes).sum()
+    paths.iter().filter_map(bytes).sum()
 }
 
-/// Copies a directory, if it exists. Finished files become links.
-pub fn copy_tree(from: &Path, to: &Path, is_finished: &dyn Fn(&Path) -> bool) -> io::Result<()> {
-    if !from.exists() {
-        return Ok(());
-    }
-
+/// Copies files and directories into a new directory. Finished files become links.
+pub fn copy_entries(paths: &[PathBuf], to: &Path, is_finished: &dyn Fn(&Path) -> bool) -> io::Result<()> {
     fs::create_dir(to)?;
-    for entry in list_directory(from)? {
-        let path = entry.path();
-        let copy = to.join(entry.file_name());
+    for path in paths {
+        let copy = same_name_in(to, path);
         if path.is_dir() {
-            copy_tree(&path, &copy, is_finished)?;
-        } else if is_finished(&path) {
-            link_file(&fs::canonicalize(&path)?, &copy)?;
+            copy_entries(&entries(path)?, &copy, is_finished)?;
+        } else if is_finished(path) {
+            link_file(&fs::canonicalize(path)?, &copy)?;
         } else {
-            copy_file(&path, &copy)?;
+            copy_file(path, &copy)?;
         }
     }
     Ok(())
+}
+
+fn same_name_in(directory: &Path, path: &Path) -> PathBuf {
+    directory.join(path.file_name().unwrap_or_default())
 }
 
 /// Copies the content of a file, if it exists. It does not copy the permissions, because the original may be read-only.
@@ -65,12 +64,12 @@ pub fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
     io::copy(&mut original, &mut File::create(to)?).map(drop)
 }
 
-/// Moves the entries with certain names into another directory. Both directories stay, because each may be a link or a
-/// mount point. After an interruption, the next call moves the rest.
-pub fn move_entries(from: &Path, to: &Path, is_meant: &dyn Fn(&str) -> bool) -> io::Result<()> {
+/// Moves some entries of `from` into another directory. Both directories stay, because each may be a link or a mount
+/// point.
+pub fn move_entries(from: &Path, to: &Path, paths: &[PathBuf]) -> io::Result<()> {
     create_directory(to)?;
-    for entry in entries(from, is_meant)? {
-        move_path(&entry.path(), &to.join(entry.file_name()))?;
+    for path in paths.iter().filter(|path| !is_absent(path)) {
+        move_path(path, &same_name_in(to, path))?;
     }
 
     sync_directory(to)?;
@@ -85,12 +84,13 @@ pub fn move_path(from: &Path, to: &Path) -> io::Result<()> {
         outcome => return outcome,
     }
     if from.is_dir() {
-        move_entries(from, to, &|_| true)?;
+        move_entries(from, to, &entries(from)?)?;
         sync_name(to)?;
         return fs::remove_dir_all(from);
     }
 
-    let part = to.with_extension("part");
+    // The usual ending `.part` might replace a file of the operator.
+    let part = to.with_added_extension("tally-part");
     // Windows only syncs files that are open for writing.
     let copied = fs::copy(from, &part).and_then(|_| File::options().write(true).open(&part)?.sync_all());
     if let Err(error) = copied.and_then(|()| fs::rename(&part, to)) {
@@ -103,21 +103,23 @@ pub fn move_path(from: &Path, to: &Path) -> io::Result<()> {
     fs::remove_file(from)
 }
 
-/// Deletes the entries with certain names. The directory stays, because it may be a link or a mount point.
-pub fn delete_entries(directory: &Path, is_meant: &dyn Fn(&str) -> bool) -> io::Result<()> {
+/// Deletes some entries of a directory. The directory stays, because it may be a link or a mount point.
+pub fn delete_entries(directory: &Path, paths: &[PathBuf]) -> io::Result<()> {
     if is_absent(directory) {
         return Ok(());
     }
 
-    for entry in entries(directory, is_meant)? {
+    for path in paths {
         failpoint::hit("index.delete")?;
-        if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path())? } else { remove_if_there(&entry.path())? }
+        if path.symlink_metadata()?.is_dir() { fs::remove_dir_all(path)? } else { remove_if_there(path)? }
     }
     sync_directory(directory)
 }
 
-pub fn entries(directory: &Path, is_meant: &dyn Fn(&str) -> bool) -> io::Result<Vec<fs::DirEntry>> {
-    let mut entries = list_directory(directory)?;
-    entries.retain(|entry| is_meant(&entry.file_name().to_string_lossy()));
-    Ok(entries)
+/// The entries of a directory, if it exists, without those of file managers and editors.
+pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    if is_absent(directory) {
+        return Ok(Vec::new());
+    }
+    Ok(list_directory(directory)?.iter().map(fs::DirEntry::path).collect())
 }

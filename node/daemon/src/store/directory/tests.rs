@@ -231,7 +231,7 @@ fn a_copy_is_checked_and_the_original_stays() {
     drop(disk);
     let before = content(directory.path());
 
-    let shadow = Shadow::of(directory.path()).unwrap();
+    let shadow = Shadow::of(&config(directory.path())).unwrap();
     let copy = shadow.config(&config(directory.path()));
     assert_eq!(inspect(&copy).unwrap(), Decision::Open);
     let store = Store::open(&copy).unwrap().store;
@@ -250,5 +250,5 @@ fn a_copy_is_checked_and_the_original_stays() {
 #[test]
 fn a_writable_directory_needs_no_copy() {
     let directory = TempDir::new().unwrap();
-    assert!(Shadow::if_read_only(directory.path()).unwrap().is_none());
+    assert!(Shadow::if_read_only(&config(directory.path())).unwrap().is_none());
 }

@@ -38,7 +38,7 @@ use super::{
 };
 use crate::machine::{self, failpoint};
 
-pub use self::internals::is_table;
+pub use self::internals::{has_keyspace, is_table};
 
 const KEYSPACE: &str = "index";
 pub const JOURNAL: &str = "recent.log";
@@ -310,7 +310,7 @@ impl Tables {
 
         // A new index is opened twice. The second time, fjall shrinks its unused journal of 64 MB, which would invite
         // people to delete it.
-        if !Engine::Fjall.has_files_in(directory)? {
+        if Engine::Fjall.entries_in(directory).map_err(|source| io_error("reading", directory, source))?.is_empty() {
             guarded_by(|| open().map(drop), cause_of)?;
             sync_with_parent(directory)?;
         }

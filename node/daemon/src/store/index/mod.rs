@@ -10,9 +10,11 @@ mod batch;
 mod cause;
 pub mod fjall;
 mod journal;
+mod recognise;
 pub mod redb;
+pub mod replacement;
 pub mod sled;
-mod strays;
+pub mod strays;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -28,7 +30,7 @@ use tally_process::system::{can_sync_directory, sync_directory};
 
 use self::cause::{EngineFault, drop_guarded, guarded, guarded_by, io_error, read_error};
 use self::fjall::{FjallIndex, Limits};
-use self::redb::{FILE, RedbIndex};
+use self::redb::RedbIndex;
 use self::sled::SledIndex;
 use super::tree;
 
@@ -178,62 +180,11 @@ impl Engine {
         }
     }
 
-    /// Name of a file that only this engine makes.
-    const fn mark(self) -> &'static str {
-        match self {
-            Self::Fjall => "keyspaces",
-            Self::Sled => "conf",
-            Self::Redb => FILE,
-        }
-    }
-
-    /// Whether the engine makes a file or directory of this name at the top of its index.
-    pub fn owns(self, name: &str) -> bool {
-        match self {
-            Self::Fjall => ["keyspaces", "lock", "version", fjall::JOURNAL].contains(&name) || name.ends_with(".jnl"),
-            Self::Sled => ["blobs", "conf", "db"].contains(&name) || name.starts_with("snap."),
-            Self::Redb => name == FILE,
-        }
-    }
-
-    /// The engine that made the index in `directory`; `None` if there is no index.
-    pub fn found_in(directory: &Path) -> Option<Self> {
-        Self::ALL.into_iter().find(|engine| directory.join(engine.mark()).exists())
-    }
-
-    /// Whether any engine makes a file or directory of this name.
-    pub fn any_owns(name: &str) -> bool {
-        Self::ALL.into_iter().any(|engine| engine.owns(name))
-    }
-
-    /// As [`Engine::found_in`], for an index that may have lost some of its files.
-    pub fn of_files_in(directory: &Path) -> Result<Option<Self>> {
-        for engine in Self::found_in(directory).into_iter().chain(Self::ALL) {
-            if engine.has_files_in(directory)? {
-                return Ok(Some(engine));
-            }
-        }
-        Ok(None)
-    }
-
-    fn has_files_in(self, directory: &Path) -> Result<bool> {
-        Ok(!self.files_in(directory)?.is_empty())
-    }
-
-    fn files_in(self, directory: &Path) -> Result<Vec<fs::DirEntry>> {
-        if tree::is_absent(directory) {
-            return Ok(Vec::new());
-        }
-        tree::entries(directory, &|name| self.owns(name)).map_err(|source| io_error("reading", directory, source))
-    }
-
     /// Fails if the system refuses to open one of the engine's files. The engine's own error would not name it.
     pub fn require_readable(self, directory: &Path) -> Result<()> {
-        let mut entries = self.files_in(directory)?;
-        while let Some(entry) = entries.pop() {
-            let path = entry.path();
-            let below =
-                if path.is_dir() { tree::entries(&path, &|_| true) } else { File::open(&path).map(|_| Vec::new()) };
+        let mut entries = self.entries_in(directory).map_err(|source| io_error("reading", directory, source))?;
+        while let Some(path) = entries.pop() {
+            let below = if path.is_dir() { tree::entries(&path) } else { File::open(&path).map(|_| Vec::new()) };
             entries.extend(below.map_err(|source| read_error(&path, source))?);
         }
         Ok(())

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::machine::failpoint;
 
-pub(super) const FILE: &str = "index.redb";
+pub const FILE: &str = "index.redb";
 
 const RECORDS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("records");
 

@@ -22,14 +22,14 @@ use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
 use tally_process::system::free_bytes;
 
-use super::strays::move_strays;
+use super::strays::move_top_strays;
 use super::{
     Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by,
     io_error, require_content, sync_with_parent,
 };
 use crate::machine::failpoint;
 use crate::store::temporary::TemporaryDirectory;
-use crate::store::tree::{copy_tree, directory_bytes};
+use crate::store::tree::{copy_entries, total_bytes};
 
 /// The longest value in bytes that sled writes to its log, which is synced.
 pub const MAX_VALUE_SIZE: usize = 4096;
@@ -56,9 +56,7 @@ impl SledIndex {
     /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is sled's page cache.
     pub fn open(directory: &Path, cache_bytes: u64) -> Result<Self> {
         remove_half_made_snapshots(directory).map_err(|source| io_error("cleaning", directory, source))?;
-        move_strays(directory, directory, |name| {
-            name.strip_prefix("snap.").is_some_and(|number| u64::from_str_radix(number, 16).is_err())
-        })?;
+        move_top_strays(directory, Engine::Sled)?;
         require_thread().map_err(|source| io_error("starting a thread for", directory, source))?;
 
         let (database, trees) = guarded(|| {
@@ -80,13 +78,14 @@ impl SledIndex {
     pub fn open_copy(directory: &Path, cache_bytes: u64) -> Result<Self> {
         require_content(&directory.join("db"))?;
 
-        let has_room = free_bytes(&std::env::temp_dir()).is_none_or(|free| free > 2 * directory_bytes(directory));
+        let entries = Engine::Sled.entries_in(directory).map_err(|source| io_error("reading", directory, source))?;
+        let has_room = free_bytes(&std::env::temp_dir()).is_none_or(|free| free > 2 * total_bytes(&entries));
         let Some(copy) = TemporaryDirectory::new().ok().filter(|_| has_room) else {
             tracing::warn!("no room for a temporary copy of the index, so sled may change a damaged one; set TMPDIR");
             return Self::open(directory, cache_bytes);
         };
         let path = copy.path().join("index");
-        copy_tree(directory, &path, &|_| false).map_err(|source| io_error("copying", directory, source))?;
+        copy_entries(&entries, &path, &|_| false).map_err(|source| io_error("copying", directory, source))?;
 
         let mut index = Self::open(&path, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))?;
         index.copy = Some(copy);
@@ -100,7 +99,7 @@ impl SledIndex {
 
 /// The file to name if sled cannot open an index: an empty one, or else the whole directory.
 fn likely_culprit(directory: &Path) -> PathBuf {
-    let mut paths = Engine::Sled.files_in(directory).into_iter().flatten().map(|entry| entry.path());
+    let mut paths = Engine::Sled.entries_in(directory).into_iter().flatten();
     paths.find(|path| path.is_file() && require_content(path).is_err()).unwrap_or_else(|| directory.to_owned())
 }
 
@@ -231,16 +230,7 @@ fn cause_of(error: &sled::Error) -> EngineFault {
 }
 
 fn remove_half_made_snapshots(directory: &Path) -> io::Result<()> {
-    if !directory.exists() {
-        return Ok(());
-    }
-    for entry in std::fs::read_dir(directory)? {
-        let entry = entry?;
-        let name = entry.file_name();
-        let name = name.to_string_lossy();
-        if name.starts_with("snap.") && name.ends_with(".generating") {
-            std::fs::remove_file(entry.path())?;
-        }
-    }
-    Ok(())
+    let mut entries = Engine::Sled.entries_in(directory)?;
+    entries.retain(|path| path.extension().is_some_and(|ending| ending == "generating"));
+    entries.iter().try_for_each(std::fs::remove_file)
 }

@@ -173,11 +173,9 @@ fn every_engine_is_recognised_by_what_it_leaves() {
         assert_eq!(Engine::found_in(&path), None);
         let store = engine.open(&path).unwrap();
         drop(store);
-        assert_eq!(Engine::found_in(&path), Some(engine));
-        for entry in std::fs::read_dir(&path).unwrap() {
-            let name = entry.unwrap().file_name();
-            assert!(engine.owns(name.to_str().unwrap()), "{engine}: {name:?}");
-        }
+        assert_eq!(Engine::proven_in(&path), Some(engine));
+        assert!(engine.is_likely_in(&path));
+        assert_eq!(engine.entries_in(&path).unwrap().len(), std::fs::read_dir(&path).unwrap().count(), "{engine}");
         assert_eq!(engine.name().parse::<Engine>().unwrap(), engine);
     }
     assert!("leveldb".parse::<Engine>().unwrap_err().to_string().contains("leveldb"));
@@ -245,7 +243,7 @@ fn an_index_can_be_read_without_a_change() {
         let running = engine.open(&directory.path().join("index")).unwrap();
         running.commit(&put(Table::Coins, &[1], &[2])).unwrap();
         let killed = directory.path().join("killed");
-        crate::store::tree::copy_tree(&directory.path().join("index"), &killed, &|_| false).unwrap();
+        copied(&directory.path().join("index"), &killed);
 
         let contents = || files(&killed).iter().map(|file| std::fs::read(file).unwrap()).collect::<Vec<_>>();
         let before = contents();

@@ -129,7 +129,10 @@ fn add_clutter(directory: &Path) {
     for name in [".DS_Store", "Thumbs.db", "desktop.ini", "snap.FFFF~"] {
         std::fs::write(directory.join(name), "another program's").unwrap();
     }
-    std::fs::create_dir(directory.join("untitled folder")).unwrap();
+    // With a folder in it, `blobs` would be the operator's.
+    if !directory.ends_with("blobs") {
+        std::fs::create_dir(directory.join("untitled folder")).unwrap();
+    }
 }
 
 #[test]

@@ -12,8 +12,8 @@ use lsm_tree::AbstractTree;
 use tally_process::files::list_directory;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::store::index::strays::move_strays;
-use crate::store::index::{IndexError, Result, guarded, io_error, read_error, require_content};
+use crate::store::index::strays::{move_strays, move_top_strays};
+use crate::store::index::{Engine, IndexError, Result, guarded, io_error, read_error, require_content};
 
 /// It has a numbered directory for each keyspace. Number 0 has the names of the others.
 const KEYSPACES: &str = "keyspaces";
@@ -84,11 +84,14 @@ pub fn is_table(path: &Path) -> bool {
     path.parent().is_some_and(|parent| parent.ends_with(TABLES))
 }
 
+/// Whether a directory has one of the two keyspaces of an index.
+pub fn has_keyspace(directory: &Path) -> bool {
+    ["0", "1"].iter().any(|number| directory.join(KEYSPACES).join(number).join(TABLES).is_dir())
+}
+
 /// Moves the files that fjall would mistake for its own. Its journals, keyspaces and tables have numbers as names.
 pub fn move_all_strays(directory: &Path) -> Result<()> {
-    move_strays(directory, directory, |name| {
-        name.to_ascii_lowercase().ends_with(".jnl") && !name.strip_suffix(".jnl").is_some_and(is_number)
-    })?;
+    move_top_strays(directory, Engine::Fjall)?;
 
     let keyspaces = directory.join(KEYSPACES);
     move_strays(directory, &keyspaces, |name| {
