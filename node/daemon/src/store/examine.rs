@@ -31,10 +31,8 @@ pub enum Occasion {
 #[derive(Default)]
 pub struct Findings {
     pub engine: Option<Engine>,
-    /// `None` if the index does not open.
+    /// `None` if the index does not open. It is only good for reading, until its trial is ended.
     pub store: Option<Store>,
-    /// Whether that store's index is a copy, which is only good for reading.
-    pub is_copy: bool,
     pub problem: Option<Problem>,
 }
 
@@ -48,12 +46,12 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     check_drive(config, engine)?;
     refuse_obstacles(&path, Some(engine), engine)?;
 
-    let is_copy = engine.writes_when_opened() && (config.prune_target.is_some() || !has_first_block(config)?);
-    let mut findings = Findings { engine: Some(engine), is_copy, ..Findings::default() };
+    let needs_trial = !engine.has_expensive_trial() || config.prune_target.is_some() || !has_first_block(config)?;
+    let mut findings = Findings { engine: Some(engine), ..Findings::default() };
     let outcome = twice_if_damaged(|| {
         findings.store = None;
         engine.require_readable(&path)?;
-        let index = if is_copy { engine.open_unchanged(&path) } else { engine.open(&path) }?;
+        let index = if needs_trial { engine.open_on_trial(&path) } else { engine.open(&path) }?;
         let store = findings.store.insert(describe(config, lock, index)?);
         find_problem(config, engine, store, occasion)
     });

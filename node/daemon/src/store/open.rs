@@ -19,7 +19,7 @@ use super::directory::{
 use super::error::OpenError;
 use super::examine::{Findings, Occasion, check_drive, describe, examine, twice_if_damaged};
 use super::flat::ScanReport;
-use super::index::{Engine, IndexBatch, MemoryIndex, strays};
+use super::index::{AfterTrial, Engine, IndexBatch, MemoryIndex, strays};
 use super::migrate::{self, Progress};
 use super::problem::{Gap, Irreplaceable, Problem};
 use super::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
@@ -135,11 +135,15 @@ impl<'a> LockedDirectory<'a> {
 
     /// Continues with the index that is there. `examined` has it open already.
     fn resume(&self, engine: Engine, examined: Option<Store>, progress: Progress<'_>) -> Result<Opened> {
-        let open = || describe(self.config, &self.lock, engine.open(&self.index())?);
-        let mut store = examined.map_or_else(open, Ok)?;
+        let after_trial = examined.as_ref().map(|store| store.inner.index.end_trial()).transpose()?;
+        let store = match examined.filter(|_| after_trial == Some(AfterTrial::Ready)) {
+            Some(store) => store,
+            None => describe(self.config, &self.lock, engine.open(&self.index())?)?,
+        };
+
         if store.meta().version == OLD_VERSION {
             migrate::migrate(store, engine, progress)?;
-            store = open()?;
+            return self.open(&Occasion::Start, progress);
         }
 
         let recovered = store.recover()?;
@@ -233,7 +237,7 @@ impl Inspection<'_> {
         let engine = directory.choose_engine(findings.engine)?;
         directory::complete(directory.config)?;
 
-        let mut examined = findings.store.filter(|_| !findings.is_copy);
+        let mut examined = findings.store;
         match (twice_if_damaged(|| directory.resume(engine, examined.take(), progress)), loss) {
             // The conversion and the recovery read more of the index than the examination.
             (Err(OpenError::Store(StoreError::Damaged { what })), _) => {

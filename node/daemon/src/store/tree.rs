@@ -51,6 +51,17 @@ pub fn copy_entries(paths: &[PathBuf], to: &Path, is_finished: &dyn Fn(&Path) ->
     Ok(())
 }
 
+/// Makes a file durable, or a directory with everything below it.
+pub fn sync_all(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        entries(path)?.iter().try_for_each(|entry| sync_all(entry))?;
+        return sync_directory(path);
+    }
+
+    // Windows only syncs files that are open for writing.
+    File::options().write(true).open(path)?.sync_all()
+}
+
 fn same_name_in(directory: &Path, path: &Path) -> PathBuf {
     directory.join(path.file_name().unwrap_or_default())
 }
@@ -91,8 +102,7 @@ pub fn move_path(from: &Path, to: &Path) -> io::Result<()> {
 
     // The usual ending `.part` might replace a file of the operator.
     let part = to.with_added_extension("tally-part");
-    // Windows only syncs files that are open for writing.
-    let copied = fs::copy(from, &part).and_then(|_| File::options().write(true).open(&part)?.sync_all());
+    let copied = fs::copy(from, &part).and_then(|_| sync_all(&part));
     if let Err(error) = copied.and_then(|()| fs::rename(&part, to)) {
         // The disk may be full, so the incomplete copy goes.
         let _ = fs::remove_file(&part);

@@ -8,7 +8,7 @@
 //!   it grows to 64 MB, which takes half a second to read at every start.
 //! - Each run has an epoch. It shows which frames of the journal are already in the tables.
 //! - A thread of ours merges the runs (`merging`). When the store is at rest after many commits, it merges all of them.
-//! - Opening an index and reading it changes none of its data. That needs knowledge of fjall's files (`internals`).
+//! - Opening an index on trial and reading it changes none of its data. That needs knowledge of fjall's files (`internals`).
 //! - Every block of a table has a checksum (xxh3), which fjall checks on each read. Still, every call runs under
 //!   `catch_unwind`.
 
@@ -33,8 +33,8 @@ use self::internals::Levels;
 use self::merging::{FILE_SIZE, FreeBytes, Merge, Merger, RUNS_MERGED};
 use super::journal::Journal;
 use super::{
-    Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Write, Writes, drop_guarded, guarded,
-    guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
+    AfterTrial, Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Write, Writes,
+    drop_guarded, guarded, guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
 use crate::machine::{self, failpoint};
 
@@ -102,6 +102,13 @@ struct Writer {
 impl FjallIndex {
     /// Opens the index in `directory`, or makes an empty one; `cache_bytes` is fjall's cache of blocks.
     pub fn open(directory: &Path, cache_bytes: u64, limits: Limits) -> Result<Self> {
+        let index = Self::open_on_trial(directory, cache_bytes, limits)?;
+        index.end_trial()?;
+        Ok(index)
+    }
+
+    /// The same, but tables that the index does not list stay.
+    pub fn open_on_trial(directory: &Path, cache_bytes: u64, limits: Limits) -> Result<Self> {
         Self::open_on_disk(directory, cache_bytes, limits, free_bytes)
     }
 
@@ -264,6 +271,10 @@ impl IndexStore for FjallIndex {
         internals::has_lost_its_journal(&self.directory)
     }
 
+    fn end_trial(&self) -> Result<AfterTrial> {
+        internals::delete_unlisted(&self.directory).map(|()| AfterTrial::Ready)
+    }
+
     fn tidy(&self) {
         let Ok(Tables { keyspace, .. }) = self.tables() else { return };
 
@@ -315,10 +326,14 @@ impl Tables {
             sync_with_parent(directory)?;
         }
 
+        internals::restore_hidden(directory)?;
         internals::require_complete(directory)?;
         internals::restore_empty_files(directory)?;
         internals::move_all_strays(directory)?;
-        let (keyspace, database) = guarded_by(open, cause_of).map_err(|error| with_damaged_table(error, directory))?;
+
+        let opened = internals::hide_unlisted(directory).and_then(|()| guarded_by(open, cause_of));
+        internals::restore_hidden(directory)?;
+        let (keyspace, database) = opened.map_err(|error| with_damaged_table(error, directory))?;
 
         let merger = Merger::start(keyspace.clone(), free_bytes);
         let merger = merger.map_err(|source| io_error("starting a thread for", directory, source))?;

@@ -139,9 +139,14 @@ pub trait IndexStore: Send + Sync {
     /// Checks everything that the engine itself can check.
     fn verify(&self) -> Result<()>;
 
-    /// Whether the files show that the index may have wrong rows. Then each start checks all of it.
+    /// Whether the index may have wrong rows without an error. Then the start checks all of it.
     fn is_suspect(&self) -> bool {
         false
+    }
+
+    /// The node has decided to keep this index. What [`Engine::open_on_trial`] has saved for a refusal is deleted.
+    fn end_trial(&self) -> Result<AfterTrial> {
+        Ok(AfterTrial::Ready)
     }
 
     /// No commit is expected soon, so this is the time for work that makes reads faster. It does not wait for that work.
@@ -154,6 +159,13 @@ pub trait IndexStore: Send + Sync {
     fn batch_limit(&self) -> usize {
         usize::MAX
     }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AfterTrial {
+    Ready,
+    /// This handle's commits would not reach the disk.
+    OpenAgain,
 }
 
 /// A storage engine of the index. Decision record 0012 compares them.
@@ -209,17 +221,18 @@ impl Engine {
         })
     }
 
-    /// Whether [`Engine::open`] changes the files. sled even discards what it cannot read.
-    pub fn writes_when_opened(self) -> bool {
+    /// Whether a trial takes a copy of the index, or a second opening.
+    pub fn has_expensive_trial(self) -> bool {
         self != Self::Fjall
     }
 
-    /// Opens an existing index only for reading, and leaves its files as they are.
-    pub fn open_unchanged(self, directory: &Path) -> Result<Box<dyn IndexStore>> {
+    /// Opens an existing index for reading. Every engine discards data while it opens. Here the files are as before when
+    /// the index is closed, unless [`IndexStore::end_trial`] was called.
+    pub fn open_on_trial(self, directory: &Path) -> Result<Box<dyn IndexStore>> {
         Ok(match self {
-            Self::Fjall => self.open(directory)?,
-            Self::Sled => Box::new(SledIndex::open_copy(directory, PAGE_CACHE_BYTES)?),
-            Self::Redb => Box::new(RedbIndex::open_unchanged(directory, PAGE_CACHE_BYTES)?),
+            Self::Fjall => Box::new(FjallIndex::open_on_trial(directory, BLOCK_CACHE_BYTES, Limits::USUAL)?),
+            Self::Sled => Box::new(SledIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
+            Self::Redb => Box::new(RedbIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
         })
     }
 }

@@ -18,8 +18,8 @@ use redb::{Database, ReadOnlyTable, ReadableDatabase, TableDefinition, WriteTran
 
 use self::unchanged::UnchangedFile;
 use super::{
-    EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by, io_error,
-    prefixed, read_error, require_content, sync_with_parent, without_table,
+    AfterTrial, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by,
+    io_error, prefixed, read_error, require_content, sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
 
@@ -34,6 +34,7 @@ pub struct RedbIndex {
     /// `None` only while it is dropped. A check takes the write lock, because it needs the database for itself.
     database: Option<RwLock<Database>>,
     is_damaged: AtomicBool,
+    is_on_trial: bool,
 }
 
 impl RedbIndex {
@@ -51,11 +52,11 @@ impl RedbIndex {
             guarded(|| write.commit())?;
         }
         sync_with_parent(directory)?;
-        Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false) })
+        Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false), is_on_trial: false })
     }
 
     /// Opens an existing index, and keeps all changes in memory.
-    pub fn open_unchanged(directory: &Path, cache_bytes: u64) -> Result<Self> {
+    pub fn open_on_trial(directory: &Path, cache_bytes: u64) -> Result<Self> {
         let path = directory.join(FILE);
         require_content(&path)?;
         let file = UnchangedFile::open(&path).map_err(|source| read_error(&path, source))?;
@@ -63,7 +64,7 @@ impl RedbIndex {
         let cache = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
         let database = guarded(|| Database::builder().set_cache_size(cache).create_with_backend(file));
         let database = database.map_err(|error| error.in_file(&path))?;
-        Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false) })
+        Ok(Self { database: Some(RwLock::new(database)), is_damaged: AtomicBool::new(false), is_on_trial: true })
     }
 
     /// Runs a call into the open database. After damage, redb refuses all calls: these errors count as damage too.
@@ -167,6 +168,10 @@ impl IndexStore for RedbIndex {
         let mut database = self.database()?.write().unwrap_or_else(PoisonError::into_inner);
         let is_sound = self.call(|| database.check_integrity())?;
         if is_sound { Ok(()) } else { Err(IndexError::Engine { reason: "its file was damaged".to_owned() }) }
+    }
+
+    fn end_trial(&self) -> Result<AfterTrial> {
+        Ok(if self.is_on_trial { AfterTrial::OpenAgain } else { AfterTrial::Ready })
     }
 
     fn batch_limit(&self) -> usize {

@@ -10,10 +10,10 @@
 //! The next start discards step 1, or finishes steps 2 and 3 ([`finish`]).
 
 use std::fs;
-use std::io;
-use std::path::Path;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 
-use tally_process::system::sync_directory;
+use tally_process::system::{free_bytes, sync_directory};
 
 use super::Engine;
 use crate::machine::failpoint;
@@ -53,4 +53,45 @@ pub fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
     sync_directory(index)?;
     fs::rename(index.join(from), index.join(to))?;
     sync_directory(index)
+}
+
+/// A copy of an index whose engine changes the files while it opens them. It waits at step 2. So dropping it brings the
+/// old files back, and after a kill the next start does.
+pub struct Backup {
+    index: PathBuf,
+}
+
+impl Backup {
+    /// `None` if the disk has no room.
+    pub fn of(index: &Path, engine: Engine) -> io::Result<Option<Self>> {
+        // An earlier backup may have failed to come back.
+        finish(index)?;
+
+        let entries = engine.entries_in(index)?;
+        if free_bytes(index).is_some_and(|free| free < 2 * tree::total_bytes(&entries)) {
+            return Ok(None);
+        }
+
+        // Dropping it also deletes an incomplete copy.
+        let backup = Self { index: index.to_owned() };
+        let copy = index.join(COPYING);
+        match tree::copy_entries(&entries, &copy, &|_| false).and_then(|()| tree::sync_all(&copy)) {
+            Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => Ok(None),
+            copied => copied.and_then(|()| advance(index, COPYING, COPIED)).map(|()| Some(backup)),
+        }
+    }
+
+    /// Keeps the index as the engine has changed it.
+    pub fn discard(&self) -> io::Result<()> {
+        advance(&self.index, COPIED, COPYING)?;
+        finish(&self.index)
+    }
+}
+
+impl Drop for Backup {
+    fn drop(&mut self) {
+        if let Err(error) = finish(&self.index) {
+            tracing::warn!(path = %self.index.display(), %error, "cannot restore the index from its copy; the next start does");
+        }
+    }
 }

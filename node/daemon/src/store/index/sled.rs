@@ -9,27 +9,28 @@
 //! - Opening fails if no thread can start: sled would wait forever for its pool of threads.
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
-//! - While it opens, sled overwrites what it cannot read. So an index that must not change is opened in a copy.
+//! - While it opens, sled overwrites what it cannot read, even after a single failed read. So an index that must not be
+//!   lost has a backup until all of it has been checked.
 //! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic.
 
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
-use tally_process::system::free_bytes;
+use tally_primitives::sync::lock;
 
+use super::replacement::Backup;
 use super::strays::move_top_strays;
 use super::{
-    Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by,
-    io_error, require_content, sync_with_parent,
+    AfterTrial, Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded,
+    guarded_by, io_error, require_content, sync_with_parent,
 };
 use crate::machine::failpoint;
-use crate::store::temporary::TemporaryDirectory;
-use crate::store::tree::{copy_entries, total_bytes};
 
 /// The longest value in bytes that sled writes to its log, which is synced.
 pub const MAX_VALUE_SIZE: usize = 4096;
@@ -48,8 +49,8 @@ pub struct SledIndex {
     trees: Vec<sled::Tree>,
     directory: PathBuf,
     log: File,
-    /// It is removed after the database is closed.
-    copy: Option<TemporaryDirectory>,
+    /// Only during a trial. It comes back after the database is closed.
+    backup: Mutex<Option<Backup>>,
 }
 
 impl SledIndex {
@@ -71,24 +72,22 @@ impl SledIndex {
         let log = OpenOptions::new().write(true).open(&path).map_err(|source| io_error("opening", &path, source))?;
         log.sync_all().map_err(|source| io_error("syncing", directory, source))?;
         sync_with_parent(directory)?;
-        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log, copy: None })
+        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log, backup: Mutex::default() })
     }
 
-    /// Opens a temporary copy of an existing index, or the index itself if there is no room for a copy.
-    pub fn open_copy(directory: &Path, cache_bytes: u64) -> Result<Self> {
+    /// Opens an existing index with a [`Backup`], if there is room for one.
+    pub fn open_on_trial(directory: &Path, cache_bytes: u64) -> Result<Self> {
         require_content(&directory.join("db"))?;
 
-        let entries = Engine::Sled.entries_in(directory).map_err(|source| io_error("reading", directory, source))?;
-        let has_room = free_bytes(&std::env::temp_dir()).is_none_or(|free| free > 2 * total_bytes(&entries));
-        let Some(copy) = TemporaryDirectory::new().ok().filter(|_| has_room) else {
-            tracing::warn!("no room for a temporary copy of the index, so sled may change a damaged one; set TMPDIR");
-            return Self::open(directory, cache_bytes);
-        };
-        let path = copy.path().join("index");
-        copy_entries(&entries, &path, &|_| false).map_err(|source| io_error("copying", directory, source))?;
+        let backup = Backup::of(directory, Engine::Sled).map_err(|source| io_error("copying", directory, source))?;
+        if backup.is_none() {
+            let path = directory.display();
+            tracing::warn!("no room for a temporary copy of the index in {path}, so sled may change a damaged one");
+        }
 
-        let mut index = Self::open(&path, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))?;
-        index.copy = Some(copy);
+        let mut index =
+            Self::open(directory, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))?;
+        index.backup = Mutex::new(backup);
         Ok(index)
     }
 
@@ -179,6 +178,21 @@ impl IndexStore for SledIndex {
             }
             Ok(())
         })
+    }
+
+    /// sled skips a segment that it cannot read, and reports nothing.
+    fn is_suspect(&self) -> bool {
+        lock(&self.backup).is_some()
+    }
+
+    fn end_trial(&self) -> Result<AfterTrial> {
+        let mut backup = lock(&self.backup);
+        if let Some(backup) = &*backup {
+            backup.discard().map_err(|source| io_error("deleting a copy in", &self.directory, source))?;
+        }
+
+        *backup = None;
+        Ok(AfterTrial::Ready)
     }
 
     fn batch_limit(&self) -> usize {

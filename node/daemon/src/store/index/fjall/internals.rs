@@ -3,6 +3,7 @@
 //! Any release may change these, so `Cargo.toml` pins both crates. Each item gives its reason, and each assumption has a
 //! test. Before an upgrade, run those tests and the whole trial `files`.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -14,10 +15,14 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::store::index::strays::{move_strays, move_top_strays};
 use crate::store::index::{Engine, IndexError, Result, guarded, io_error, read_error, require_content};
+use crate::store::tree;
 
 /// It has a numbered directory for each keyspace. Number 0 has the names of the others.
 const KEYSPACES: &str = "keyspaces";
 const TABLES: &str = "tables";
+
+/// fjall ignores files with this prefix in the directory of a keyspace.
+const HIDDEN: &str = "unlisted-";
 
 /// fjall's own journal. Bulk ingestion does not write to it.
 const FIRST_JOURNAL: &str = "0.jnl";
@@ -162,18 +167,85 @@ pub fn find_damaged_table(directory: &Path) -> Option<PathBuf> {
         .map(|table| table.path)
 }
 
+/// The tables and lists of a keyspace that `current` does not lead to. A kill leaves such files. But if `current` comes
+/// from an older backup, they have the newest coins.
+fn find_unlisted(keyspace: &Path) -> Result<Vec<PathBuf>> {
+    let list = read_list(keyspace)?.path;
+    let listed: BTreeSet<PathBuf> = listed_tables(keyspace)?.into_iter().map(|table| table.path).collect();
+
+    let mut unlisted = numbered_files(&keyspace.join(TABLES), "")?;
+    unlisted.extend(numbered_files(keyspace, "v")?);
+    unlisted.retain(|path| *path != list && !listed.contains(path));
+    Ok(unlisted)
+}
+
+/// The files whose names are `prefix` and a number.
+fn numbered_files(directory: &Path, prefix: &str) -> Result<Vec<PathBuf>> {
+    let mut files = tree::entries(directory).map_err(|source| read_error(directory, source))?;
+    files.retain(|path| name_of(path).strip_prefix(prefix).is_some_and(is_number) && !path.is_dir());
+    Ok(files)
+}
+
+fn name_of(path: &Path) -> &str {
+    path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+}
+
+/// fjall deletes unlisted files while it opens. For that moment they get other names, which works on a full disk too.
+pub fn hide_unlisted(directory: &Path) -> Result<()> {
+    for keyspace in list_keyspaces(directory)? {
+        for path in find_unlisted(&keyspace)? {
+            let hidden = keyspace.join(format!("{HIDDEN}{}", name_of(&path)));
+            fs::rename(&path, hidden).map_err(|source| io_error("moving", &path, source))?;
+        }
+    }
+    Ok(())
+}
+
+/// Undoes [`hide_unlisted`], also that of a killed process.
+pub fn restore_hidden(directory: &Path) -> Result<()> {
+    for keyspace in list_keyspaces(directory)? {
+        let tables = numbered_files(&keyspace, HIDDEN)?;
+        let lists = numbered_files(&keyspace, &format!("{HIDDEN}v"))?;
+
+        for hidden in tables.into_iter().chain(lists) {
+            let name = name_of(&hidden).trim_start_matches(HIDDEN);
+            let path = if is_number(name) { keyspace.join(TABLES).join(name) } else { keyspace.join(name) };
+
+            // A backup or an earlier version of the program may have used the name since the kill.
+            let restored = if tree::is_absent(&path) { fs::rename(&hidden, path) } else { fs::remove_file(&hidden) };
+            restored.map_err(|source| io_error("moving", &hidden, source))?;
+        }
+    }
+    Ok(())
+}
+
+/// Must come before the first commit, because fjall uses their numbers again.
+pub fn delete_unlisted(directory: &Path) -> Result<()> {
+    for keyspace in list_keyspaces(directory)? {
+        for path in find_unlisted(&keyspace)? {
+            fs::remove_file(&path).map_err(|source| io_error("deleting", &path, source))?;
+        }
+    }
+    Ok(())
+}
+
+struct List {
+    path: PathBuf,
+    content: Vec<u8>,
+}
+
 struct ListedTable {
     path: PathBuf,
     checksum: u128,
 }
 
 fn listed_tables(keyspace: &Path) -> Result<Vec<ListedTable>> {
-    parse_list(keyspace, &read_list(keyspace)?).ok_or_else(|| IndexError::DamagedFile(keyspace.to_owned()))
+    parse_list(keyspace, &read_list(keyspace)?.content).ok_or_else(|| IndexError::DamagedFile(keyspace.to_owned()))
 }
 
 /// The newest list of tables. The file `current` has its number and its checksum, but fjall does not compare the
 /// checksum. After a flipped bit, fjall may ask for more memory than there is, which ends the process.
-fn read_list(keyspace: &Path) -> Result<Vec<u8>> {
+fn read_list(keyspace: &Path) -> Result<List> {
     let current = keyspace.join("current");
     let content = read(&current)?;
     // The zero is the kind of checksum.
@@ -184,7 +256,7 @@ fn read_list(keyspace: &Path) -> Result<Vec<u8>> {
     let path = keyspace.join(format!("v{}", u64::from_le_bytes(*number)));
     let list = read(&path).map_err(|error| error.in_file(&current))?;
     let is_sound = xxh3_128(&list).to_le_bytes() == checksum;
-    if is_sound { Ok(list) } else { Err(IndexError::DamagedFile(path).in_file(&current)) }
+    if is_sound { Ok(List { path, content: list }) } else { Err(IndexError::DamagedFile(path).in_file(&current)) }
 }
 
 /// A list begins with a byte, lsm-tree's version as text, and three more bytes. Levels of runs of tables follow.

@@ -7,8 +7,8 @@ use fjall::{Database, Keyspace};
 use tempfile::TempDir;
 
 use super::{
-    Levels, MAX_RUNS, delete_old_versions, find_damaged_table, has_lost_its_journal, is_table, listed_tables,
-    merge_all, merge_if_due, read_all_tables, require_complete, restore_empty_files,
+    Levels, MAX_RUNS, delete_old_versions, find_damaged_table, has_lost_its_journal, hide_unlisted, is_table,
+    listed_tables, merge_all, merge_if_due, read_all_tables, require_complete, restore_empty_files,
 };
 use crate::store::index::Engine;
 use crate::store::index::fjall::{KEYSPACE, open_database, options};
@@ -192,4 +192,28 @@ fn flipped_bits_in_lists_of_tables_are_found() {
         }
     }
     require_complete(directory.path()).unwrap();
+}
+
+#[test]
+fn unlisted_tables_stay_until_the_trial_ends() {
+    let directory = TempDir::new().unwrap();
+    let index = directory.path();
+    let current = index.join("keyspaces/1/current");
+    let bare = Bare::with_runs(index, 1);
+    let older = fs::read(&current).unwrap();
+    bare.write("newer");
+    drop(bare);
+    let newer = fs::read(&current).unwrap();
+
+    // A process is killed while the files are hidden, and the next one refuses.
+    fs::write(&current, &older).unwrap();
+    hide_unlisted(index).unwrap();
+    drop(Engine::Fjall.open_on_trial(index).unwrap());
+    fs::write(&current, newer).unwrap();
+    Engine::Fjall.open_on_trial(index).unwrap().verify().unwrap();
+    assert_eq!(tables(index).len(), 2);
+
+    fs::write(&current, older).unwrap();
+    Engine::Fjall.open_on_trial(index).unwrap().end_trial().unwrap();
+    assert_eq!(tables(index).len(), 1);
 }
