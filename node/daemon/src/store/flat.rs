@@ -245,16 +245,18 @@ impl FlatFiles {
         Ok(())
     }
 
-    /// Moves the files of the same kind from another directory to the end of these files. The next time that the store
-    /// is opened, it finds their records.
-    pub fn adopt(&self, directory: &Path) -> Result<()> {
-        let others = Self::open(directory, self.kind, Position::default(), self.file_limit);
-        let mut next = self.numbers()?.last().map_or(0, |last| last.saturating_add(1));
-        for number in others.numbers()? {
+    /// Renames the files, so that their numbers begin at `first` and have no gaps. Each step keeps their order, so the
+    /// next call can finish an interrupted one.
+    pub fn renumber_from(&self, first: u32) -> Result<()> {
+        let changes: Vec<(u32, u32)> = self.numbers()?.into_iter().zip(first..).collect();
+
+        // In this order each new name is free.
+        let upwards = changes.iter().rev().filter(|(old, new)| old < new);
+        let downwards = changes.iter().filter(|(old, new)| old > new);
+        for (old, new) in upwards.chain(downwards) {
             let moved =
-                tree::move_path(&others.path(number), &self.path(next)).and_then(|()| sync_directory(&self.directory));
-            moved.map_err(|source| others.io("moving", number, source))?;
-            next = next.saturating_add(1);
+                tree::move_path(&self.path(*old), &self.path(*new)).and_then(|()| sync_directory(&self.directory));
+            moved.map_err(|source| self.io("moving blocks to", *new, source))?;
         }
         Ok(())
     }

@@ -3,7 +3,8 @@
 //! Only files move. `index` and `blocks` stay, because each may be a link or a disk of its own. The name of the second
 //! index says how far the replacement has come, and after an interruption the next start continues ([`finish`]):
 //!
-//! 1. `index-checked`: the first store's blocks join the second store, and the rest of the first store is deleted.
+//! 1. `index-checked`: the first store's block files get the numbers after those of the second store, and stay on their
+//!    disk. The rest of the first store is deleted.
 //! 2. `index-moving`: the second store's files move up.
 
 use std::fs;
@@ -20,6 +21,7 @@ use super::error::OpenError;
 use super::flat::Kind;
 use super::index::Engine;
 use super::ownership::Maker;
+use super::set_aside::{SecondStore, set_aside};
 use super::tree;
 
 /// The file of the second store that says why it replaces the first.
@@ -72,7 +74,13 @@ pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
     let second = &first.join(SECOND_DIRECTORY);
     let failed = || OpenError::io("replace the store by", second);
 
-    if !second.join(CHECKED).exists() && !second.join(MOVING).exists() {
+    let has_begun = second.join(CHECKED).exists() || second.join(MOVING).exists();
+    let is_first_deleted = [INDEX_DIRECTORY, BLOCKS_DIRECTORY].iter().all(|name| tree::is_absent(&first.join(name)));
+    if is_first_deleted && (has_begun || second.join(VERDICT_FILE).exists()) {
+        return abandon(config);
+    }
+
+    if !has_begun {
         return Ok(());
     }
     if let Some(mark) = marks(first).into_iter().find(|mark| tree::is_absent(mark)) {
@@ -83,11 +91,22 @@ pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
         let engine = engine_to_delete(&first.join(INDEX_DIRECTORY), &second.join(CHECKED))?;
 
         // Perhaps no peer has the newest blocks yet. Their undo data may come from wrong coins, and are made again.
-        flat_files(&second_store(config), Kind::Block).adopt(&first.join(BLOCKS_DIRECTORY))?;
+        let last_of_second = flat_files(&second_store(config), Kind::Block).numbers()?.pop();
+        flat_files(config, Kind::Block).renumber_from(last_of_second.map_or(0, |last| last.saturating_add(1)))?;
         delete_index(config, engine)?;
         remove_if_there(&first.join(REBUILD_FILE)).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
     }
     move_up(second, first).map_err(failed())
+}
+
+/// The operator has deleted the first store to begin again, so the second one has nothing to replace.
+fn abandon(config: &StoreConfig) -> Result<(), OpenError> {
+    let kept = set_aside(config, SecondStore::Moves)?;
+    tracing::warn!(
+        path = %kept.display(),
+        "the directories of the blocks and of the index are both gone; beginning at genesis, with the second store set aside"
+    );
+    Ok(())
 }
 
 fn advance(second: &Path, from: &str, to: &str) -> io::Result<()> {

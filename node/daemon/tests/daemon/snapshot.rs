@@ -1,5 +1,6 @@
 //! A node that starts with another node's coin set.
 
+use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -17,7 +18,7 @@ use tally_testing::skip;
 
 use super::disks::{assert_stops_for, move_to_own_disk};
 use super::prune::PRUNED;
-use super::repair::{DAMAGED, FAILPOINTS, mine, position, spoil};
+use super::repair::{DAMAGED, FAILPOINTS, copy, mine, position, spoil};
 
 const BLOCKS: u32 = 60;
 const DEPTH: u32 = 15;
@@ -249,6 +250,47 @@ fn a_takeover_keeps_new_blocks_and_disks() {
     wait_for_tip(&[&loaded], tip);
     assert_is_complete(&loaded);
     assert!(parts.iter().all(|part| part.is_symlink()));
+}
+
+/// The disk of the data directory may have no room for them.
+#[test]
+fn a_takeover_copies_none_of_the_first_blocks() {
+    let place = Place::new(&params());
+    let (full, loaded) = verified(&place, &[]);
+    assert_eq!(loaded.stop(), Some(0));
+
+    let disk = move_to_own_disk(&place.data_dir("loaded").join("blocks"));
+    let before = std::fs::File::open(disk.path().join("blocks-00000.dat")).unwrap();
+
+    let loaded = place.start("loaded", &[]);
+    wait_for_tip(&[&loaded], full.tip());
+    assert_is_complete(&loaded);
+    let after = disk.path().join("blocks-00001.dat");
+    assert_eq!(after.metadata().unwrap().ino(), before.metadata().unwrap().ino());
+}
+
+#[test]
+fn deleting_both_directories_ends_a_takeover() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
+    let place = Place::new(&params());
+    let (full, loaded) = verified(&place, &[]);
+    assert_eq!(loaded.stop(), Some(0));
+    copy(&place.data_dir("loaded"), &place.data_dir("begun"));
+    assert_eq!(TestNode::spawn_with(&place, "begun", &[], &[(FAILPOINTS, "flat.move=kill@5")]).wait(), None);
+
+    for name in ["loaded", "begun"] {
+        for part in ["blocks", "index"] {
+            std::fs::remove_dir_all(place.data_dir(name).join(part)).unwrap();
+        }
+        assert_eq!(place.start(name, &[]).height(), Height::GENESIS);
+
+        let node = place.start(name, &["--connect", &full.listen()]);
+        wait_for_tip(&[&node], full.tip());
+        assert_is_complete(&node);
+    }
 }
 
 #[test]

@@ -152,3 +152,19 @@ fn few_files_stay_open_however_many_there_are() {
     assert_eq!(places.last().unwrap().file, 99);
     assert_eq!(lock(&files.state).files.0.len(), crate::machine::max_flat_files());
 }
+
+#[test]
+fn renumbering_keeps_the_order_of_the_files() {
+    let directory = TempDir::new().unwrap();
+    let files = FlatFiles::open(directory.path(), Kind::Block, Position::default(), 1);
+    let old_numbers = [0, 1, 3, 5, 6];
+    for number in old_numbers {
+        std::fs::write(files.path(number), number.to_string()).unwrap();
+    }
+
+    files.renumber_from(1).unwrap();
+    assert_eq!(files.numbers().unwrap(), [1, 2, 3, 4, 5]);
+    for (new, old) in (1..).zip(old_numbers) {
+        assert_eq!(std::fs::read_to_string(files.path(new)).unwrap(), old.to_string());
+    }
+}
