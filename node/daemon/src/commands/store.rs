@@ -56,6 +56,10 @@ pub fn open_store_to_run(
         let CaughtUp { blocks, unusable, tip } = connect_blocks(&opened.store, location, bar, go_on)?;
         tracing::info!(height = tip.height.get(), blocks, unusable, "the index is rebuilt");
     }
+
+    if let missing @ [(lowest, _), ..] = opened.store.missing_blocks()?.as_slice() {
+        tracing::warn!(count = missing.len(), lowest = lowest.get(), "blocks are missing; asking peers for them");
+    }
     Ok(opened.store)
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tally_node_core::chain::store::ChangeSet;
 use tally_node_core::event::Event;
 use tally_node_core::node::Output;
 use tally_node_core::node::peers::peer::PeerId;
@@ -187,7 +188,13 @@ impl EventLoop {
     fn repair_store(&mut self, now: Timestamp) -> Result<(), Failure> {
         repair::check_suspect_index(self.storage.store())?;
 
-        for (kind, hash) in self.storage.store().take_damaged() {
+        let damaged = self.storage.store().take_damaged();
+        if !damaged.is_empty() {
+            // Any commit saves the list of lost records, and an idle node makes none.
+            self.storage.commit(ChangeSet::default())?;
+        }
+
+        for (kind, hash) in damaged {
             repair::replace_record(&mut self.core.node, &self.storage, now, kind, &hash)?;
             self.pump()?;
         }

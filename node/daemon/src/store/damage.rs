@@ -155,11 +155,13 @@ impl Store {
     }
 }
 
-/// Reports that the driver has not taken yet.
+/// Reports that the driver or the index has not taken yet.
 #[derive(Debug, Default)]
 pub struct DamageReports {
     records: Vec<(Kind, BlockHash)>,
     suspicion: Option<String>,
+    /// Damaged records that the index does not list as lost yet.
+    unsaved: Vec<(Kind, BlockHash)>,
 }
 
 impl Store {
@@ -187,9 +189,8 @@ impl Store {
             if !matches!(error, FlatError::Damaged { .. }) {
                 return Err(error.into());
             }
-            let key = records::place_key(kind, hash);
-            batch.put_record(Table::Meta, [records::LOST_PREFIX, &key].concat(), &());
-            batch.remove(Table::Places, key);
+            self.inner.found_damaged(kind, hash);
+            batch.remove(Table::Places, records::place_key(kind, hash));
             lost.push(error);
             Ok(())
         })?;
@@ -199,10 +200,11 @@ impl Store {
         Ok((read - lost.len() as u64, lost))
     }
 
-    /// Blocks of the active chain that the files lack since [`Store::drop_damaged`], lowest first.
+    /// Blocks of the active chain that the files are known to lack, lowest first.
     pub fn missing_blocks(&self) -> Result<Vec<(Height, BlockHash)>> {
+        let damaged = lock(&self.inner.damaged).clone();
         let mut missing = Vec::new();
-        for (kind, hash) in self.inner.lost()? {
+        for (kind, hash) in damaged {
             if kind == Kind::Block {
                 missing.extend(self.inner.active_height(&hash)?.map(|height| (height, hash)));
             }
@@ -248,7 +250,9 @@ impl StoreWatch {
 impl Inner {
     pub fn found_damaged(&self, kind: Kind, hash: &BlockHash) {
         if lock(&self.damaged).insert((kind, *hash)) {
-            lock(&self.damage_reports).records.push((kind, *hash));
+            let mut reports = lock(&self.damage_reports);
+            reports.records.push((kind, *hash));
+            reports.unsaved.push((kind, *hash));
         }
     }
 
@@ -265,30 +269,44 @@ impl Inner {
         }
     }
 
-    /// Reports the records that [`Store::drop_damaged`] removed from the index and that have not come back.
-    pub fn recall_lost(&self) -> Result<()> {
-        for (kind, hash) in self.lost()? {
-            self.found_damaged(kind, &hash);
+    /// Adds newly found damage to a commit, so that the repair continues after a restart.
+    pub fn save_lost(&self, batch: &mut IndexBatch) {
+        for (kind, hash) in std::mem::take(&mut lock(&self.damage_reports).unsaved) {
+            batch.put_record(Table::Meta, lost_key(kind, &hash), &());
         }
-        Ok(())
     }
 
-    /// These records. Those that pruning would have deleted since are not missed.
-    fn lost(&self) -> Result<Vec<(Kind, BlockHash)>> {
-        let blocks_from = self.read_meta().blocks_from;
-        let mut noted = Vec::new();
+    /// Reports the records that an earlier run has found damaged, and forgets those that have come back.
+    pub fn recall_lost(&self) -> Result<()> {
+        let mut saved = Vec::new();
         self.for_each(Table::Meta, records::LOST_PREFIX, |key, (): ()| {
-            noted.extend(key.strip_prefix(records::LOST_PREFIX).and_then(records::place_of));
+            saved.extend(key.strip_prefix(records::LOST_PREFIX).and_then(records::place_of));
             Ok(())
         })?;
-        let mut lost = Vec::new();
-        for (kind, hash) in noted {
-            let is_missed = self.header(&hash)?.is_some_and(|record| record.height >= blocks_from);
-            if is_missed && self.place(kind, &hash)?.is_none() {
-                lost.push((kind, hash));
+
+        let mut forgotten = IndexBatch::default();
+        for (kind, hash) in saved {
+            if self.is_still_lost(kind, &hash)? {
+                self.found_damaged(kind, &hash);
+            } else {
+                forgotten.remove(Table::Meta, lost_key(kind, &hash));
             }
         }
-        Ok(lost)
+        if forgotten.is_empty() { Ok(()) } else { self.commit(forgotten, self.meta_now()) }
+    }
+
+    /// A record that pruning would have deleted is not missed.
+    fn is_still_lost(&self, kind: Kind, hash: &BlockHash) -> Result<bool> {
+        let blocks_from = self.read_meta().blocks_from;
+        if self.header(hash)?.is_none_or(|record| record.height < blocks_from) {
+            return Ok(false);
+        }
+
+        match self.place(kind, hash)?.map(|place| self.files(kind).read(&place, hash)) {
+            Some(Ok(_)) => Ok(false),
+            None | Some(Err(FlatError::Damaged { .. })) => Ok(true),
+            Some(Err(error)) => Err(error.into()),
+        }
     }
 
     /// The height of a block of the active chain; `None` for other blocks.
@@ -352,6 +370,10 @@ impl Inner {
         let coinbase = position == 0 && height > Height::GENESIS;
         Ok(output.map(|output| Coin { output: *output, height, coinbase }))
     }
+}
+
+fn lost_key(kind: Kind, hash: &BlockHash) -> Vec<u8> {
+    [records::LOST_PREFIX, &records::place_key(kind, hash)].concat()
 }
 
 #[cfg(test)]

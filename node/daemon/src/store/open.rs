@@ -56,7 +56,6 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
 
     let has_tip = findings.store.as_ref().is_some_and(|store| store.meta().tip.is_some());
     let is_reindex = matches!(occasion, Occasion::Known(Problem::Reindex));
-    let has_content = |file: &Path| file.metadata().is_ok_and(|file| file.len() > 0);
 
     match (&problem, &gap) {
         // A first start, perhaps after an interrupted one.
@@ -67,11 +66,10 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
         (Problem::MissingIndex(_), Gap::EndsEarly { .. }) => Ok(Decision::Rebuild(problem)),
         // An empty directory may be a disk that is not mounted, so only the operator can ask for this rebuild.
         (Problem::EmptyIndex(_), Gap::EndsEarly { .. }) if is_reindex => Ok(Decision::Rebuild(problem)),
-        // The index is sound, and peers have the blocks.
-        (Problem::ShortFile(file), Gap::Pruned | Gap::Snapshot(_)) if has_content(file) => {
+        // The index is sound, and peers have the blocks. New ones go to the next file, so this one can still come back.
+        (Problem::ShortFile(_), Gap::Pruned | Gap::Snapshot(_) | Gap::DamagedBlock { .. }) => {
             Ok(Decision::Download(problem))
         }
-        (Problem::ShortFile(_), Gap::DamagedBlock { .. }) => Ok(Decision::Download(problem)),
         _ => Ok(Decision::Stop(Irreplaceable { problem, gap })),
     }
 }
@@ -133,8 +131,14 @@ impl<'a> LockedDirectory<'a> {
         Ok(engine)
     }
 
-    /// Continues with the index that is there. `examined` has it open already.
-    fn resume(&self, engine: Engine, examined: Option<Store>, progress: Progress<'_>) -> Result<Opened> {
+    /// Continues with the index that is there. `examined` has it open already, and `loss` names a file that has lost blocks.
+    fn resume(
+        &self,
+        engine: Engine,
+        examined: Option<Store>,
+        loss: Option<&Problem>,
+        progress: Progress<'_>,
+    ) -> Result<Opened> {
         let after_trial = examined.as_ref().map(|store| store.inner.index.end_trial()).transpose()?;
         let store = match examined.filter(|_| after_trial == Some(AfterTrial::Ready)) {
             Some(store) => store,
@@ -144,6 +148,12 @@ impl<'a> LockedDirectory<'a> {
         if store.meta().version == OLD_VERSION {
             migrate::migrate(store, engine, progress)?;
             return self.open(&Occasion::Start, progress);
+        }
+
+        // Before the recovery: its commit moves on to a new file, and must also save what the old one has lost.
+        if let Some(problem) = loss {
+            tracing::warn!("{problem}; the node downloads the lost blocks again");
+            store.report_damaged()?;
         }
 
         let recovered = store.recover()?;
@@ -231,24 +241,18 @@ impl Inspection<'_> {
         Ok(Engines { old, new })
     }
 
-    /// `loss` names a file that has lost blocks.
     fn keep_index(self, loss: Option<&Problem>, progress: Progress<'_>) -> Result<Opened> {
         let Self { directory, findings, .. } = self;
         let engine = directory.choose_engine(findings.engine)?;
         directory::complete(directory.config)?;
 
         let mut examined = findings.store;
-        match (twice_if_damaged(|| directory.resume(engine, examined.take(), progress)), loss) {
+        match twice_if_damaged(|| directory.resume(engine, examined.take(), loss, progress)) {
             // The conversion and the recovery read more of the index than the examination.
-            (Err(OpenError::Store(StoreError::Damaged { what })), _) => {
+            Err(OpenError::Store(StoreError::Damaged { what })) => {
                 directory.open(&Occasion::Known(Problem::Damaged { index: directory.index(), what }), progress)
             }
-            (Ok(opened), Some(problem)) => {
-                tracing::warn!("{problem}; the node downloads the lost blocks again");
-                opened.store.report_damaged()?;
-                Ok(opened)
-            }
-            (opened, _) => opened,
+            opened => opened,
         }
     }
 }

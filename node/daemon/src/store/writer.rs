@@ -113,10 +113,11 @@ impl Inner {
         self.commit_described(&batch, meta)
     }
 
-    /// Adds the description of the index, which every commit has.
+    /// Adds the description of the index, which every commit has, and the records that were lost since the last one.
     pub(super) fn describe(&self, batch: &mut IndexBatch, meta: &Meta) {
         batch.put_record(Table::Meta, META_KEY, meta);
         batch.put_record(Table::Meta, TAG_KEY_KEY, &self.tag_key);
+        self.save_lost(batch);
     }
 
     fn commit_described(&self, writes: &dyn Writes, meta: Meta) -> Result<()> {

@@ -8,6 +8,7 @@ mod inspect;
 mod kept;
 mod kill;
 mod load;
+mod lost_blocks;
 mod methods;
 mod metrics;
 mod migrate;
