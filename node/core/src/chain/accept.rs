@@ -161,11 +161,10 @@ impl Chain {
         }
         let old_tip = self.tip_id();
         while self.is_active(hash) {
-            if let Err(interrupted) = self.check_not_held(hash) {
+            if let Err(error) = self.check_not_held(hash).and_then(|()| self.disconnect_tip()) {
                 self.add_candidate(old_tip);
-                return Err(interrupted);
+                return Err(error);
             }
-            self.disconnect_tip()?;
         }
         self.mark_invalid(id);
         self.activate_within(ACTIVATION_BUDGET, old_tip)
@@ -291,6 +290,10 @@ impl Chain {
         check_block_with(&block, &ids.wtxids, height).map_err(|error| ChainError::Rule { hash, error })?;
         self.lost.remove(&hash);
         self.writes.add_body(hash, block);
+
+        // The store may need the block to make lost undo data again.
+        self.flush();
+        self.unblock_reorg(&hash);
         Ok(())
     }
 }

@@ -59,8 +59,11 @@ impl Chain {
         {
             let is_on_the_way = self.index.ancestor(best, self.tip.height) == Some(self.tip_id());
             // `connect_toward` calls `connect_block` and `make_tip`, for several blocks at once if they are there.
-            operations +=
-                if is_on_the_way { self.connect_toward(best, &mut rejected)? } else { self.disconnect_tip()? };
+            operations += if is_on_the_way {
+                self.connect_toward(best, &mut rejected)?
+            } else {
+                self.disconnect_tip_unless_lost()?
+            };
         }
         let tip = self.candidate(self.tip_id());
         self.candidates.retain(|candidate| *candidate > tip);
@@ -96,6 +99,9 @@ impl Chain {
             ChainError::Inconsistent { .. } if height < self.store.first_kept_height() => {
                 ChainError::ReorgTooDeep { height: height.get() }
             }
+            ChainError::Inconsistent { .. } if self.store.can_disconnect(&hash) == Ok(false) => {
+                ChainError::TooDeep { hash, height: height.get() }
+            }
             other => other,
         })?;
 
@@ -103,6 +109,7 @@ impl Chain {
         self.make_room(operations);
         self.coins.apply(&disconnect_block(&block, &self.block_ids(&hash, &block), &undo, height));
         self.active.pop();
+        self.reorg_floor.take_if(|floor| *floor == id);
         self.note_tip();
         self.end_batches();
         self.writes.disconnected(hash);
@@ -178,7 +185,7 @@ impl Chain {
 
     pub(super) fn add_candidate(&mut self, id: EntryId) {
         let entry = self.index.get(id);
-        if entry.linked && !entry.is_invalid() {
+        if entry.linked && !entry.is_invalid() && self.is_reachable(id) {
             self.candidates.insert(self.candidate(id));
         }
     }

@@ -17,6 +17,7 @@
 
 mod accept;
 mod activate;
+mod blocked;
 pub mod coins;
 mod connect;
 pub mod deployments;
@@ -58,6 +59,7 @@ use crate::chain::store::{
 use crate::input::{Recent, WallClock};
 
 pub use crate::chain::accept::SYNC_GAP_BLOCKS;
+pub use crate::chain::blocked::BlockedReorg;
 
 pub struct Chain {
     params: Arc<Params>,
@@ -91,6 +93,8 @@ pub struct Chain {
     /// The tip on which the store was audited last.
     audited: Option<BlockHash>,
     lost: BTreeSet<BlockHash>,
+    /// An active block that a reorganisation could not disconnect (`blocked`).
+    reorg_floor: Option<EntryId>,
     /// The operator vouches for the witnesses of this block and of those below it.
     assumed_valid: Option<BlockHash>,
     catching_up: CatchingUp,
@@ -147,6 +151,7 @@ impl Chain {
             known: Mutex::default(),
             audited: None,
             lost: BTreeSet::new(),
+            reorg_floor: None,
             assumed_valid: None,
             clock: WallClock::default(),
             pauses_seconds: 0,

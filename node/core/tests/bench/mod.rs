@@ -27,7 +27,7 @@ pub struct Bench {
     pub seeds_asked: Vec<String>,
     /// The address book as it was last handed out.
     pub kept_book: Option<Vec<u8>>,
-    store: MemoryStore,
+    pub store: MemoryStore,
     sent: Vec<(PeerId, Message)>,
     disconnected: Vec<(PeerId, DisconnectReason)>,
     next_peer: u64,

@@ -314,6 +314,45 @@ fn a_block_lost_on_disk_is_fetched() {
 }
 
 #[test]
+fn a_reorg_waits_for_a_lost_block() {
+    let mut bench = Bench::new();
+    let losers = chain(3, 1);
+    let winners = chain(4, 2);
+    let peer = bench.peer();
+    bench.receive(peer, headers(&losers));
+    deliver(&mut bench, &[peer], &losers);
+    bench.store.lose_block(&losers[1].hash());
+
+    bench.receive(peer, headers(&winners));
+    for hash in bench.blocks_asked_of(peer) {
+        bench.receive(peer, block(find(&winners, &hash)));
+    }
+    assert_eq!(bench.node.chain().tip().hash, losers[2].hash(), "it does not stop half of the way");
+    let blocked = bench.node.chain().blocked_reorg().unwrap();
+    assert_eq!((blocked.block.hash, blocked.fork), (losers[1].hash(), Height::GENESIS));
+    assert_eq!(bench.blocks_asked_of(peer), [losers[1].hash()]);
+
+    bench.receive(peer, block(&losers[1]));
+    assert_eq!(bench.node.chain().tip().hash, winners[3].hash());
+    assert_eq!(bench.node.chain().blocked_reorg(), None);
+}
+
+#[test]
+fn a_peer_without_a_lost_block_still_delivers() {
+    let mut bench = Bench::new();
+    let lost = bench.mine().hash();
+    bench.node.body_lost(bench.now, &lost);
+    let peer = bench.peer();
+    bench.sent_to(peer);
+
+    let blocks = chain(40, 2);
+    bench.receive(peer, headers(&blocks));
+    bench.receive(peer, Message::NotFound(vec![InventoryItem::Block(lost)]));
+    deliver(&mut bench, &[peer], &blocks);
+    assert!(bench.node.chain().has_body(&blocks[39].hash()));
+}
+
+#[test]
 fn a_wrong_body_for_a_lost_block_is_punished() {
     let mut bench = Bench::new();
     let blocks = chain(3, 0);

@@ -92,6 +92,7 @@ pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasio
     match failure.cause {
         Cause::Refused => Err(refused(failure)),
         Cause::DamagedNewBlock | Cause::ReorgTooDeep => Ok(Occasion::Start),
+        Cause::BlockedReorg => Ok(Occasion::Known(Problem::BlockedReorg(failure.reason.clone()))),
         Cause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
         Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide()? {
             Decision::Rebuild(problem) | Decision::Stop(Irreplaceable { problem, .. }) => Ok(Occasion::Known(problem)),

@@ -13,7 +13,7 @@ use super::block_dates::BlockDates;
 use super::inputs::{Call, Input, Inputs, Task};
 use super::log::log_event;
 use super::publisher::Publisher;
-use super::repair::{self, DriverError, VolatileState};
+use super::repair::{self, BlockedReorgWatch, DriverError, VolatileState};
 use super::state::Core;
 use super::storage::Storage;
 use super::warnings::Warnings;
@@ -32,6 +32,7 @@ pub(super) struct EventLoop {
     pub inputs: Inputs,
     pub publisher: Publisher,
     pub warnings: Warnings,
+    pub blocked_reorg: BlockedReorgWatch,
 }
 
 impl EventLoop {
@@ -198,7 +199,8 @@ impl EventLoop {
             repair::replace_record(&mut self.core.node, &self.storage, now, kind, &hash)?;
             self.pump()?;
         }
-        Ok(())
+
+        self.blocked_reorg.check(self.core.node.chain(), self.storage.store(), now)
     }
 
     /// Commits everything that the node has, reports that to `committed`, and waits until it is stored.

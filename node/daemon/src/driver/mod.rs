@@ -107,7 +107,8 @@ impl Driver {
         let storage = Storage::start(store, addresses_in, node.chain().params())?;
         let block_dates = BlockDates::open(storage.store().directory(), node.chain());
         let core = Core::new(node, transport.clone());
-        let event_loop = EventLoop { core, storage, block_dates, inputs, publisher, warnings };
+        let blocked_reorg = repair::BlockedReorgWatch::default();
+        let event_loop = EventLoop { core, storage, block_dates, inputs, publisher, warnings, blocked_reorg };
 
         // A second node in the process marks its lines in the log with its caller's span.
         let span = tracing::Span::current();

@@ -3,10 +3,12 @@
 //! A damaged block or undo record is replaced while the node runs. Any other failure halts the node. The main thread
 //! then opens the store again, and if that succeeds, it starts a new node with the [`VolatileState`] of the old one.
 
+use tally_node_core::chain::{BlockedReorg, Chain, Position};
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::Node;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::units::Timestamp;
+use tally_primitives::units::{Height, Timestamp};
+use tally_process::tally::commands_in;
 use tally_wire::peer_address::Target;
 
 use super::storage::Storage;
@@ -54,12 +56,82 @@ fn restore_undo(storage: &Storage, hash: &BlockHash) -> Result<(), Failure> {
     let store = storage.store();
     store.settle();
 
-    // The node can continue without the undo data until it disconnects the block. Then the index is rebuilt, and the
-    // undo data with it.
+    // The node can continue without the undo data until it disconnects the block: see `BlockedReorgWatch`.
     let Some(changes) = store.undo_made_again(hash)? else { return Ok(()) };
 
     tracing::info!(%hash, "damaged undo data are repaired");
     storage.commit(changes)
+}
+
+/// How long peers may take to send a lost block that is in the way of a reorg. Perhaps none has it: it has lost its race.
+const PEER_PATIENCE_MS: u64 = 10_000;
+
+/// Decides what happens if peers do not heal a reorg that waits for a lost record.
+#[derive(Default)]
+pub(super) struct BlockedReorgWatch {
+    wait: Option<Wait>,
+}
+
+struct Wait {
+    /// When this changes, the time starts again.
+    lost_blocks: usize,
+    since: Timestamp,
+    has_warned: bool,
+}
+
+impl BlockedReorgWatch {
+    /// Fails if only a new index can follow the better branch.
+    pub fn check(&mut self, chain: &Chain, store: &Store, now: Timestamp) -> Result<(), Failure> {
+        let lost_blocks = chain.lost_bodies().len();
+        self.wait.take_if(|wait| wait.lost_blocks != lost_blocks);
+        if self.wait.as_ref().is_some_and(|wait| wait.has_warned) {
+            return Ok(());
+        }
+
+        let Some(reorg) = chain.blocked_reorg() else {
+            self.wait = None;
+            return Ok(());
+        };
+
+        // Only undo data are lost, and peers do not send those.
+        if lost_blocks == 0 {
+            return Err(describe_loss(chain, store, &reorg));
+        }
+
+        let wait = self.wait.get_or_insert(Wait { lost_blocks, since: now, has_warned: false });
+        if now.millis_since(wait.since) < PEER_PATIENCE_MS {
+            return Ok(());
+        }
+
+        let loss = describe_loss(chain, store, &reorg);
+        if has_whole_better_chain(chain, store, &reorg) {
+            return Err(loss);
+        }
+
+        wait.has_warned = true;
+        let last_resort = commands_in("`node reindex --from-scratch`");
+        tracing::warn!(
+            "{loss}. The node stays on its old branch, and keeps asking its peers. Connect to a node that has this branch, or restore the file and restart. Otherwise {last_resort} downloads the chain again"
+        );
+        Ok(())
+    }
+}
+
+fn has_whole_better_chain(chain: &Chain, store: &Store, reorg: &BlockedReorg) -> bool {
+    let mut lost = chain.lost_bodies().iter().filter_map(|hash| chain.index().entry(hash));
+    store.blocks_from() == Height::GENESIS && lost.all(|block| block.height > reorg.fork)
+}
+
+fn describe_loss(chain: &Chain, store: &Store, reorg: &BlockedReorg) -> Failure {
+    let Position { hash, height } = reorg.block;
+    let kind = if chain.is_lost(&hash) { Kind::Block } else { Kind::Undo };
+    let file = store.file_of(kind, &hash);
+
+    let reason = format!(
+        "{} has lost its record of block {hash} at height {height}, which the node must disconnect to follow a better chain",
+        file.display()
+    );
+    Failure { cause: Cause::BlockedReorg, reason }
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -5,19 +5,20 @@ use std::ops::ControlFlow;
 
 use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 
 use super::config::StoreConfig;
 use super::directory::{BLOCKS_DIRECTORY, SECOND_DIRECTORY, flat_files, has_blocks, has_run, is_pruned};
 use super::flat::{FlatError, FlatFiles, Found, Kind};
 use super::problem::{Gap, Problem};
-use super::{Result, Store, filters};
+use super::{Result, Store, damaged, filters};
 
 /// A quick test that is false for pruned stores, and for those that began with a snapshot.
 pub fn has_first_block(config: &StoreConfig) -> Result<bool, FlatError> {
-    let search = flat_files(config, Kind::Block).walk(0, |found| match parent_of(&found) == Some(config.genesis) {
-        true => ControlFlow::Break(()),
-        false => ControlFlow::Continue(()),
+    let search = flat_files(config, Kind::Block).walk(0, |found| match header_of(&found) {
+        Some(header) if header.prev_block == config.genesis => ControlFlow::Break(()),
+        _ => ControlFlow::Continue(()),
     });
     Ok(search?.is_break())
 }
@@ -44,14 +45,7 @@ pub fn find_gap(config: &StoreConfig, old: Option<&Store>, problem: &Problem) ->
 
 /// As [`find_gap`], for an index that continues the chain of the `second` store.
 pub fn find_gap_after_takeover(config: &StoreConfig, old: Option<&Store>, second: &Store) -> Result<Option<Gap>> {
-    let mut connected = Vec::new();
-    let mut height = Height::GENESIS.next();
-    while let Some(hash) = second.inner.active(height)? {
-        connected.push(hash);
-        height = height.next();
-    }
-
-    let stored = StoredBlocks::read(config, &connected)?;
+    let stored = StoredBlocks::read(config, &active_chain(second)?)?;
     match stored.ask_index(old) {
         IndexAnswer::Known(gap) => Ok(gap),
         IndexAnswer::Unknown => stored.gap_below_last_connected(config),
@@ -65,35 +59,76 @@ enum IndexAnswer {
     Unknown,
 }
 
-fn parent_of(found: &Found) -> Option<BlockHash> {
-    found.payload.first_chunk().map(|bytes| Header::from_bytes(bytes).prev_block)
+fn header_of(found: &Found) -> Option<Header> {
+    found.payload.first_chunk().map(Header::from_bytes)
+}
+
+/// What a block adds to its chain.
+#[derive(Clone, Copy)]
+struct Link {
+    hash: BlockHash,
+    work: Work,
+}
+
+impl Link {
+    fn of(hash: BlockHash, header: &Header) -> Self {
+        Self { hash, work: header.bits.to_target().map_or(Work::ZERO, |target| target.work()) }
+    }
+}
+
+/// The end of a chain. The greater one has more work.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ChainEnd {
+    /// Without that of genesis.
+    work: Work,
+    height: Height,
+}
+
+impl ChainEnd {
+    const GENESIS: Self = Self { work: Work::ZERO, height: Height::GENESIS };
+
+    fn with(self, link: &Link) -> Self {
+        Self { work: self.work + link.work, height: self.height.next() }
+    }
+}
+
+/// The chain of an index, from block 1 on.
+fn active_chain(store: &Store) -> Result<Vec<Link>> {
+    let mut chain = Vec::new();
+    let tip = store.view().height()?;
+    for height in (1..=tip.get()).map(Height::new) {
+        let missing = || damaged(&format!("the active chain has no block {height}"));
+        let hash = store.inner.active(height)?.ok_or_else(missing)?;
+        chain.push(Link::of(hash, &store.inner.header(&hash)?.ok_or_else(missing)?.header));
+    }
+    Ok(chain)
 }
 
 /// The sound blocks of the files.
 struct StoredBlocks {
     files: FlatFiles,
     /// Those whose ancestors are all there.
-    linked: HashMap<BlockHash, Height>,
+    linked: HashMap<BlockHash, ChainEnd>,
     /// The others, by their parent.
-    orphans: HashMap<BlockHash, Vec<BlockHash>>,
-    /// The greatest height in `linked`, and the file that completed its chain.
-    height: Height,
+    orphans: HashMap<BlockHash, Vec<Link>>,
+    /// The chain with the most work in `linked`, and the file that completed it.
+    best: ChainEnd,
     last_file: u32,
 }
 
 impl StoredBlocks {
     /// `connected` is a chain from block 1 on, which the files need not have.
-    fn read(config: &StoreConfig, connected: &[BlockHash]) -> Result<Self, FlatError> {
+    fn read(config: &StoreConfig, connected: &[Link]) -> Result<Self, FlatError> {
         let mut stored = Self {
             files: flat_files(config, Kind::Block),
-            linked: HashMap::from([(config.genesis, Height::GENESIS)]),
+            linked: HashMap::from([(config.genesis, ChainEnd::GENESIS)]),
             orphans: HashMap::new(),
-            height: Height::GENESIS,
+            best: ChainEnd::GENESIS,
             last_file: 0,
         };
-        for hash in connected {
-            stored.height = stored.height.next();
-            stored.linked.insert(*hash, stored.height);
+        for link in connected {
+            stored.best = stored.best.with(link);
+            stored.linked.insert(link.hash, stored.best);
         }
 
         let files = flat_files(config, Kind::Block);
@@ -107,18 +142,19 @@ impl StoredBlocks {
     }
 
     fn add(&mut self, found: &Found) {
-        let Some(parent) = parent_of(found).filter(|_| !self.linked.contains_key(&found.hash)) else { return };
-        self.orphans.entry(parent).or_default().push(found.hash);
+        let Some(header) = header_of(found).filter(|_| !self.linked.contains_key(&found.hash)) else { return };
+        self.orphans.entry(header.prev_block).or_default().push(Link::of(found.hash, &header));
 
-        let mut parents = vec![parent];
+        let mut parents = vec![header.prev_block];
         while let Some(parent) = parents.pop()
-            && let Some(height) = self.linked.get(&parent).map(|height| height.next())
+            && let Some(&below) = self.linked.get(&parent)
         {
             for child in self.orphans.remove(&parent).into_iter().flatten() {
-                self.linked.insert(child, height);
-                parents.push(child);
-                if height > self.height {
-                    self.height = height;
+                let end = below.with(&child);
+                self.linked.insert(child.hash, end);
+                parents.push(child.hash);
+                if end > self.best {
+                    self.best = end;
                     self.last_file = found.place.file;
                 }
             }
@@ -133,15 +169,15 @@ impl StoredBlocks {
         }
     }
 
-    /// The first block of the old index's chain that the files lack. It is not needed if they have a longer chain.
+    /// The first block of the old index's chain that the files lack. It is not needed if they have a chain with more work.
     fn gap_below_tip(&self, old: &Store) -> Result<Option<Gap>> {
-        let tip = old.view().height()?;
-        if self.height > tip {
+        let chain = active_chain(old)?;
+        if self.best.work > chain.iter().fold(ChainEnd::GENESIS, ChainEnd::with).work {
             return Ok(None);
         }
 
-        for height in (1..=tip.get()).map(Height::new) {
-            if let Some(hash) = old.inner.active(height)?.filter(|hash| !self.linked.contains_key(hash)) {
+        for (Link { hash, .. }, height) in chain.into_iter().zip((1..).map(Height::new)) {
+            if !self.linked.contains_key(&hash) {
                 if height < old.blocks_from() {
                     return Ok(Some(Gap::Pruned));
                 }
@@ -160,14 +196,14 @@ impl StoredBlocks {
         let missing = (0..).zip(self.files.numbers()?).find(|(expected, found)| expected != found);
         Ok(Some(match missing {
             Some((number, _)) => Gap::MissingFile(self.files.path(number)),
-            None => Gap::EndsEarly { height: self.height, path: self.files.path(self.last_file) },
+            None => Gap::EndsEarly { height: self.best.height, path: self.files.path(self.last_file) },
         }))
     }
 
     /// The block files of a snapshot without later blocks are those of a node at height 0. But only a node that has run
     /// with all blocks has filters, and only a snapshot has a second store.
     fn may_be_from_snapshot(&self, config: &StoreConfig, problem: &Problem) -> bool {
-        if self.height > Height::GENESIS {
+        if self.best.height > Height::GENESIS {
             return false;
         }
 

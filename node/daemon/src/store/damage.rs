@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use tally_node_core::chain::store::{BlockStatus, BlockUndo, ChangeSet, CoinStats, IndexRecord};
@@ -16,6 +17,7 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 
 use super::buffer::Appended;
+use super::directory::BLOCKS_DIRECTORY;
 use super::flat::{FlatError, Kind, Place};
 use super::index::{IndexBatch, Table};
 use super::records::{self, HistoryRow, Meta, TransactionPlace};
@@ -224,6 +226,14 @@ impl Store {
             error => Err(error.into()),
         };
         self.read_bodies(&mut |_, _| (), &mut report).map(drop)
+    }
+
+    /// The file that should have a record, or its directory if the index does not know the file.
+    pub fn file_of(&self, kind: Kind, hash: &BlockHash) -> PathBuf {
+        match self.inner.place(kind, hash) {
+            Ok(Some(place)) => self.inner.files(kind).path(place.file),
+            _ => self.directory().join(BLOCKS_DIRECTORY),
+        }
     }
 
     pub fn watch(&self) -> StoreWatch {

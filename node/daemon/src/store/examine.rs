@@ -131,6 +131,11 @@ fn find_problem(
     }
 
     let needs_check = match occasion {
+        // This index may stay.
+        Occasion::Known(problem @ Problem::BlockedReorg(_)) => {
+            store.check_index()?;
+            return Ok(Some(problem.clone()));
+        }
         Occasion::Known(problem) => {
             // The engine's own check names the file, and a failed read does not.
             if matches!(problem, Problem::Damaged { .. }) {

@@ -20,6 +20,8 @@ pub enum Cause {
     Damaged,
     /// A block or its undo data were damaged on their way into the index. The index is sound, and ends before them.
     DamagedNewBlock,
+    /// A reorg needs a record that the flat files have lost. The index is sound.
+    BlockedReorg,
     /// A better chain forks below the blocks that the store has kept.
     ReorgTooDeep,
 }

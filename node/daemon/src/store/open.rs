@@ -70,6 +70,8 @@ fn decide(config: &StoreConfig, findings: &Findings, occasion: &Occasion) -> Res
         (Problem::ShortFile(_), Gap::Pruned | Gap::Snapshot(_) | Gap::DamagedBlock { .. }) => {
             Ok(Decision::Download(problem))
         }
+        // The better chain has a damaged block too, and peers have that one.
+        (Problem::BlockedReorg(_), Gap::DamagedBlock { .. }) => Ok(Decision::Download(problem)),
         _ => Ok(Decision::Stop(Irreplaceable { problem, gap })),
     }
 }

@@ -25,6 +25,9 @@ pub enum Problem {
     Outdated { index: PathBuf, file: PathBuf },
     #[error("{} is missing, or shorter than the index says", .0.display())]
     ShortFile(PathBuf),
+    /// The index is sound, but cannot leave its branch. The text names the file that has lost a record.
+    #[error("{0}")]
+    BlockedReorg(String),
     #[error("{} marks the index as damaged: {reason}", mark.display())]
     Marked { mark: PathBuf, reason: String },
     #[error("{found} made the index, and {asked} is asked for")]

@@ -246,8 +246,11 @@ impl ChainSync {
         let request = self.compact.take(hash, id).and_then(|_| self.ask_next(hash, now));
 
         if let Some(peer) = self.peers.get_mut(id).filter(|peer| peer.download.expects(hash)) {
-            // It does not have the chain that we thought. Its next announcement will say what it has.
-            peer.headers.forget_best();
+            // It does not have the chain that we thought. Its next announcement will say what it has. But every
+            // peer is asked for a lost block, whatever its chain.
+            if !self.lost_asked.contains_key(hash) {
+                peer.headers.forget_best();
+            }
             self.block_not_delivered(id, hash);
         }
         request

@@ -184,7 +184,7 @@ async fn run_until_stopped(config: Config, bar: Bar, owner: Option<&OtherUser>) 
         match failure.cause {
             Cause::Refused => return Err(refused(format!("the node cannot continue: {failure}"))),
             Cause::ReorgTooDeep => {}
-            Cause::Damaged | Cause::DamagedNewBlock | Cause::Unexplained => {
+            Cause::Damaged | Cause::DamagedNewBlock | Cause::BlockedReorg | Cause::Unexplained => {
                 repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
                 if repairs > MAX_REPAIRS {
                     return Err(damaged_too_often(repairs, &failure.reason));
@@ -327,7 +327,9 @@ async fn repair(
     let news = match failure.cause {
         Cause::ReorgTooDeep => "the reorganisation is too deep for this store; syncing the older blocks first",
         Cause::DamagedNewBlock => "a new block is damaged; the node continues below it",
-        Cause::Damaged => "the store is damaged; rebuilding the index if the block files are complete",
+        Cause::Damaged | Cause::BlockedReorg => {
+            "the store is damaged; rebuilding the index if the block files are complete"
+        }
         Cause::Unexplained | Cause::Refused => "the store has failed; reading its whole index to look for damage",
     };
     tracing::warn!(reason = failure.reason, "{news}");
