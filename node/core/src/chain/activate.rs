@@ -165,9 +165,18 @@ impl Chain {
 
     /// The best block that is better than the tip. When a reorganisation fails on its way, the tip may be a block with
     /// as much work as the old one. Then the old one is the better: it was seen first.
-    fn best_candidate(&self) -> Option<EntryId> {
+    pub(crate) fn best_stored(&self) -> Option<EntryId> {
         let best = self.candidates.last()?;
         (*best > self.candidate(self.tip_id())).then_some(best.id)
+    }
+
+    /// The block that the chain moves to.
+    fn best_candidate(&self) -> Option<EntryId> {
+        self.best_stored().filter(|best| Some(*best) != self.delayed)
+    }
+
+    pub(crate) fn set_delayed(&mut self, candidate: Option<EntryId>) {
+        self.delayed = candidate;
     }
 
     /// The block to connect next, if its witnesses are to be checked.
@@ -193,6 +202,7 @@ impl Chain {
     /// Searches the whole index: after blocks were marked or lost, any of them may be the best.
     pub(super) fn rebuild_candidates(&mut self) {
         self.candidates.clear();
+        self.delayed = None;
         let tip_work = self.index.get(self.tip_id()).work;
         for id in self.index.ids() {
             if self.index.get(id).work >= tip_work {

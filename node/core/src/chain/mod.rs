@@ -72,6 +72,8 @@ pub struct Chain {
     tip: Tip,
     /// Blocks that might become the tip. Those that are no better than the tip any more are removed later.
     candidates: BTreeSet<Candidate>,
+    /// The best of them, while the node waits for the blocks of a still better branch.
+    delayed: Option<EntryId>,
     coins: CoinsCache,
     /// Figures of the coin set after the last change set.
     sealed_stats: CoinFigures,
@@ -136,6 +138,7 @@ impl Chain {
             active: vec![index.genesis()],
             index,
             candidates: BTreeSet::new(),
+            delayed: None,
             coins: CoinsCache::default(),
             sealed_stats: CoinFigures::default(),
             writes: Writes::default(),

@@ -91,6 +91,11 @@ pub const MAX_STALL_TIMEOUT_MS: u64 = 64_000;
 pub const MAX_STALLS: u32 = 3;
 /// How long a node that is far behind waits for the next block, since peers may take [`MAX_STALL_TIMEOUT_MS`].
 pub const SYNC_PATIENCE_MS: u64 = 180_000;
+/// How long a deep reorganisation waits for the blocks of a still better branch, at first and at most.
+pub(crate) const MIN_REORG_DELAY_MS: u64 = 10_000;
+pub(crate) const MAX_REORG_DELAY_MS: u64 = 60_000;
+/// A reorganisation of at most this many blocks never waits.
+pub(crate) const MAX_UNDELAYED_REORG_BLOCKS: u32 = 3;
 /// A peer that has deleted old blocks is asked only for this many of the latest.
 pub const RECENT_BLOCKS_SERVED: u32 = 288;
 /// Blocks of which we remember the sender, until they are connected.

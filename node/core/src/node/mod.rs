@@ -271,6 +271,7 @@ impl Node {
             self.chain.pause_batches();
         }
 
+        self.update_reorg_delay();
         while let Some(changes) = self.chain.take_changes() {
             self.outbox.commit(changes);
         }

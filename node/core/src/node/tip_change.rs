@@ -38,10 +38,18 @@ use crate::node::sync::Sender;
 impl Node {
     /// Moves to the stored chain with the most work, as far as that goes in one turn. The rest follows with ticks.
     pub(crate) fn move_to_best_chain(&mut self) {
+        self.update_reorg_delay();
         match self.chain.activate() {
             Ok(activation) => self.follow_activation(&activation),
             Err(error) => self.halt(&error),
         }
+    }
+
+    /// Lets a reorganisation wait that would soon be undone (`sync::reorg_delay`). One that has begun never waits.
+    pub(super) fn update_reorg_delay(&mut self) {
+        let candidate = self.chain.best_stored().filter(|_| self.reorg_from.is_none());
+        let is_delayed = self.sync.delays_reorg(candidate, &self.chain, self.now);
+        self.chain.set_delayed(candidate.filter(|_| is_delayed));
     }
 
     /// In every tick: goes on where moving to the best chain was interrupted. Of a large new block, each tick checks a

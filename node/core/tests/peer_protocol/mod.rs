@@ -20,3 +20,4 @@ mod serving;
 mod stale_tip;
 mod sync;
 mod transactions;
+mod two_branches;

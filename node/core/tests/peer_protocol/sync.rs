@@ -333,6 +333,7 @@ fn a_reorg_waits_for_a_lost_block() {
     assert_eq!(bench.blocks_asked_of(peer), [losers[1].hash()]);
 
     bench.receive(peer, block(&losers[1]));
+    bench.advance(0);
     assert_eq!(bench.node.chain().tip().hash, winners[3].hash());
     assert_eq!(bench.node.chain().blocked_reorg(), None);
 }

@@ -103,7 +103,7 @@ impl ChainSync {
     }
 
     /// The ends of the chains that peers have and that are worth having, best first.
-    fn download_targets(&self, chain: &Chain) -> Vec<EntryId> {
+    pub(super) fn download_targets(&self, chain: &Chain) -> Vec<EntryId> {
         let index = chain.index();
         let wanted_work = self.wanted_work(chain);
         let mut targets: Vec<EntryId> = self.ready_peers().filter_map(|(_, peer)| peer.headers.best()).collect();

@@ -17,6 +17,7 @@ pub(crate) mod download;
 pub(crate) mod gate;
 pub(crate) mod headers;
 pub(crate) mod low_work;
+mod reorg_delay;
 pub(crate) mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,7 @@ use crate::node::sync::compact::CompactFetches;
 use crate::node::sync::download::PeerDownload;
 use crate::node::sync::headers::PeerHeaders;
 use crate::node::sync::low_work::LowWorkChain;
+use crate::node::sync::reorg_delay::ReorgDelay;
 use crate::node::sync::window::DownloadWindow;
 
 #[derive(Debug)]
@@ -51,6 +53,7 @@ pub(crate) struct ChainSync {
     in_flight: BTreeMap<BlockHash, PeerId>,
     /// One for each branch that is being downloaded.
     windows: Vec<DownloadWindow>,
+    reorg_delay: ReorgDelay,
     /// When the node last began to connect stored blocks.
     busy_at: Option<Timestamp>,
     /// Which peers were asked for which block that our store has lost. Forgotten once a minute.
@@ -97,6 +100,7 @@ impl ChainSync {
             highest_claim: Work::ZERO,
             in_flight: BTreeMap::new(),
             windows: Vec::new(),
+            reorg_delay: ReorgDelay::default(),
             busy_at: None,
             lost_asked: BTreeMap::new(),
             compact: CompactFetches::default(),
@@ -144,7 +148,10 @@ impl ChainSync {
     }
 
     pub fn next_timeout(&mut self) -> Option<Timestamp> {
-        self.peers.next_due().into_iter().chain(self.compact.next_timeout()).min()
+        [self.peers.next_due(), self.compact.next_timeout(), self.reorg_delay.next_timeout()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     pub fn note_sender(&mut self, hash: BlockHash, sender: Sender) {
