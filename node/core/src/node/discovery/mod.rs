@@ -35,8 +35,8 @@ use crate::node::discovery::buckets::{Purpose, Scope, Secret, address_bytes, can
 use crate::node::discovery::outbound::{Calls, FindingConfig, TipAge};
 use crate::node::limits::{
     ADDRESS_ANSWER_MS, ADDRESS_ANSWER_PERCENT, ADDRESS_BUCKET, ADDRESS_PENALTY_SECONDS, ADDRESS_REFILL_MS,
-    ADDRESS_RELAY_PEERS, ADDRESS_RELAY_SECONDS, ADDRESS_TRICKLE_MS, KNOWN_ADDRESSES, MAX_RELAYED_ADDRESSES,
-    MAX_SEED_PAUSE_MS, MAX_SEEDS, MIN_ADDRESS_ANSWER, OWN_ADDRESS_MS, SEED_PATIENCE_MS,
+    ADDRESS_RELAY_PEERS, ADDRESS_RELAY_SECONDS, ADDRESS_TRICKLE_MS, DIRECT_SEED_PATIENCE_MS, KNOWN_ADDRESSES,
+    MAX_RELAYED_ADDRESSES, MAX_SEED_PAUSE_MS, MAX_SEEDS, MIN_ADDRESS_ANSWER, OWN_ADDRESS_MS, SEED_PATIENCE_MS,
 };
 use crate::node::output::Output;
 use crate::node::peers::Peer;
@@ -125,7 +125,7 @@ impl Discovery {
             peers: BTreeMap::new(),
             gossip_at: None,
             answers: AddressAnswers::default(),
-            seeds: Seeds::new(&config.seeds, &params.seeds, book.len(), now),
+            seeds: Seeds::new(&config, &params.seeds, book.len(), now),
             calls: Calls::new(now),
             tip_age: TipAge::new(now),
             anchors: saved.filter(|_| defences.anchors).map(|saved| saved.anchors()).unwrap_or_default(),
@@ -506,10 +506,11 @@ struct Seeds {
 
 impl Seeds {
     /// The seeds are asked at once if no address is known.
-    pub fn new(configured: &[String], network: &[String], known_addresses: usize, now: Timestamp) -> Seeds {
-        let names = configured.iter().chain(network).take(MAX_SEEDS).cloned().collect();
-        let ask_at = if known_addresses == 0 { now } else { now.saturating_add_millis(SEED_PATIENCE_MS) };
-        Seeds { names, ask_at, pause_ms: SEED_PATIENCE_MS }
+    pub fn new(config: &FindingConfig, network: &[String], known_addresses: usize, now: Timestamp) -> Seeds {
+        let names = config.seeds.iter().chain(network).take(MAX_SEEDS).cloned().collect();
+        let pause_ms = if config.behind_proxy { SEED_PATIENCE_MS } else { DIRECT_SEED_PATIENCE_MS };
+        let ask_at = if known_addresses == 0 { now } else { now.saturating_add_millis(pause_ms) };
+        Seeds { names, ask_at, pause_ms }
     }
 
     pub fn next_timeout(&self) -> Option<Timestamp> {

@@ -6,6 +6,7 @@ use tally_wire::{AddressRecord, Services};
 use crate::input::Random;
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
 use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Scope, Secret};
+use crate::node::discovery::outbound::FindingConfig;
 use crate::node::discovery::{AddressAnswers, PeerAddresses, Seeds};
 use crate::node::limits::{ADDRESS_ANSWER_MS, OWN_ADDRESS_MS, SEED_PATIENCE_MS};
 
@@ -65,14 +66,26 @@ fn our_own_address_is_told_once_a_day() {
 
 const START: Timestamp = Timestamp::from_seconds(1_000);
 
-fn seeds(known_addresses: usize) -> Seeds {
-    let names = ["seed.example.org", "192.0.2.1", "192.0.2.2:7000"].map(str::to_owned);
-    Seeds::new(&names, &[], known_addresses, START)
+/// Those of a node that knows one address.
+fn seeds(behind_proxy: bool) -> Seeds {
+    let seeds = vec!["seed.example.org".to_owned()];
+    Seeds::new(&FindingConfig { seeds, behind_proxy, ..FindingConfig::default() }, &[], 1, START)
+}
+
+#[test]
+fn seeds_are_asked_sooner_without_a_proxy() {
+    for (behind_proxy, seconds) in [(false, [5, 10, 20, 40]), (true, [30, 60, 120, 240])] {
+        let mut seeds = seeds(behind_proxy);
+        for due in seconds.map(|seconds| START.saturating_add_millis(seconds * 1_000)) {
+            assert_eq!(seeds.next_timeout(), Some(due));
+            assert_eq!(seeds.tick(due, false), ["seed.example.org"]);
+        }
+    }
 }
 
 #[test]
 fn a_node_with_peers_asks_no_seed() {
-    let mut seeds = seeds(1);
+    let mut seeds = seeds(false);
     assert_eq!(seeds.tick(START, false), Vec::<String>::new(), "known addresses come first");
     let later = START.saturating_add_millis(SEED_PATIENCE_MS);
     assert_eq!(seeds.tick(later, true), Vec::<String>::new());
