@@ -5,6 +5,7 @@ use tally_primitives::hash;
 
 use crate::limits::{KIND_BYTES, MAX_USER_AGENT_BYTES};
 use crate::message::{Message, MessageKind};
+use crate::wrong_port;
 
 /// The size of magic, length and checksum together.
 pub const HEADER_BYTES: usize = 12;
@@ -14,9 +15,7 @@ pub const HEADER_BYTES: usize = 12;
 #[allow(missing_docs, reason = "each message names its fields")]
 pub enum FrameError {
     /// The frame belongs to another network, or is not a frame at all.
-    #[error(
-        "it is not a peer of this network: a frame starts with {found:#010x}, this network's with {expected:#010x}"
-    )]
+    #[error("{}", describe_magic(*found, *expected))]
     WrongMagic {
         expected: u32,
         /// The first four bytes, as far as they have arrived.
@@ -62,6 +61,15 @@ impl FrameError {
             self,
             FrameError::UnknownKind { .. } | FrameError::WrongMagic { .. } | FrameError::WrongChecksum { .. }
         )
+    }
+}
+
+fn describe_magic(found: u32, expected: u32) -> String {
+    match wrong_port::explain(found.to_le_bytes()) {
+        Some(reason) => reason.to_owned(),
+        None => format!(
+            "it is not a peer of this network: a frame starts with {found:#010x}, this network's with {expected:#010x}"
+        ),
     }
 }
 

@@ -43,6 +43,7 @@ pub mod onion;
 pub mod peer_address;
 pub mod stand_in;
 pub mod version;
+mod wrong_port;
 
 pub use address::AddressRecord;
 pub use compact::{CompactBlock, Prefilled, ShortId, ShortIdKey};

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use snow::{Builder, HandshakeState, StatelessTransportState};
 
 pub use crate::identity::{KEY_BYTES, NodeId, NodeKey};
+use crate::wrong_port;
 
 /// The first bytes of an encrypted connection. They differ from the magic of every network.
 pub const PREAMBLE: [u8; 8] = *b"TALLYNX1";
@@ -39,7 +40,7 @@ pub enum NoiseError {
     #[error("the peer does not encrypt (it may have been started with --plaintext-peers), and this program does")]
     Plaintext,
     /// The first bytes are neither encrypted nor plain frames.
-    #[error("the peer opens with {found:02x?}, which is not a Tallystick connection")]
+    #[error("{}", describe_stranger(*found))]
     Stranger {
         /// Its first bytes.
         found: [u8; 4],
@@ -55,6 +56,13 @@ pub enum NoiseError {
     /// Another node answers at this address.
     #[error("the peer is {found}, not {expected} as its address says")]
     WrongIdentity { found: NodeId, expected: NodeId },
+}
+
+fn describe_stranger(found: [u8; START_BYTES]) -> String {
+    match wrong_port::explain(found) {
+        Some(reason) => reason.to_owned(),
+        None => format!("the peer opens with {found:02x?}, which is not a Tallystick connection"),
+    }
 }
 
 /// ChaCha20-Poly1305 needs no special instructions to be fast, and here it is as fast as AES-GCM with AES-NI.
@@ -195,7 +203,10 @@ impl Handshake {
 
     fn start(&self, bytes: &[u8]) -> Result<[u8; START_BYTES], NoiseError> {
         let start = first_bytes(bytes);
-        if Some(start) == self.magic.map(u32::to_le_bytes) { Err(NoiseError::Plaintext) } else { Ok(start) }
+        if Some(start) == self.magic.map(u32::to_le_bytes) {
+            return Err(NoiseError::Plaintext);
+        }
+        if wrong_port::explain(start).is_some() { Err(NoiseError::Stranger { found: start }) } else { Ok(start) }
     }
 
     fn finish_call(mut self, answer: &[u8]) -> Result<Step, NoiseError> {

@@ -1,7 +1,7 @@
 //! Nodes that find each other, recognise each other, and refuse each other.
 
 use std::io::Write;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::{PermissionsExt, symlink};
 
 use serde_json::{Value, json};
@@ -154,4 +154,18 @@ fn an_avoided_address_is_listed_with_the_reason() {
     assert!(avoided["avoided_for"].as_str().unwrap().contains("handshake"), "{avoided}");
     node.call("setban", &[json!(address), json!("remove")]);
     assert_eq!(node.call("listbanned", &[]), json!([]));
+}
+
+#[test]
+fn mixed_up_ports_are_named() {
+    for options in [[].as_slice(), &["--plaintext-peers"]] {
+        let place = Place::new(&params());
+        let server = place.start("server", options);
+        let caller = place.start("caller", &[options, &["--connect", &server.file.rpc.to_string()]].concat());
+        let mut browser = TcpStream::connect(server.listen()).unwrap();
+        browser.write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
+
+        wait_for("the caller's log", || caller.log().contains("mixed up: this address answers in HTTP").then_some(()));
+        wait_for("the server's log", || server.log().contains("mixed up: a browser or an RPC client").then_some(()));
+    }
 }
