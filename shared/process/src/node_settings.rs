@@ -154,10 +154,18 @@ fn line_at(text: &str, error: &toml::de::Error) -> Option<usize> {
 }
 
 fn key_at<'a>(text: &'a str, error: &toml::de::Error) -> Option<&'a str> {
+    let line = line_at(text, error)?;
+
+    // If the settings above are complete, they are not at fault.
+    let above: String = text.split_inclusive('\n').take(line - 1).collect();
+    if toml::from_str::<toml::Table>(&above).is_ok() {
+        return key_begun(text.lines().nth(line - 1)?);
+    }
+
     // The value of a list may begin on a later line than its key, but that line is indented or begins with a quote.
     let is_first =
         |line: &&str| key_begun(line).is_some() || line.starts_with(|c: char| c == '[' || c.is_alphanumeric());
-    text.lines().take(line_at(text, error)?).filter(is_first).last().and_then(key_begun)
+    text.lines().take(line).filter(is_first).last().and_then(key_begun)
 }
 
 fn key_of(line: &str) -> Option<&str> {

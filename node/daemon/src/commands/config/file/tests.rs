@@ -43,6 +43,17 @@ fn mistakes_are_named_with_line_and_key() {
 }
 
 #[test]
+fn the_setting_above_a_typo_is_not_blamed() {
+    for above in ["connect = []\n", "connect = [\r\n  '127.0.0.1:1',\r\n]\r\n"] {
+        for typo in ["// my node", "; my node", "\u{feff}mempool = 20", "  my node", "'my node", "= 3"] {
+            let error = parse(Path::new("node.toml"), &format!("{above}{typo}\n")).unwrap_err();
+            assert!(error.message.contains(&format!("line {}: ", above.lines().count() + 1)), "{error}");
+            assert!(!error.message.contains("connect") && error.hint.is_none(), "{error}");
+        }
+    }
+}
+
+#[test]
 fn keys_are_found_in_their_lines() {
     let found = lines("# listen = 1\nmempool = 1\n\n'log' = 'a=b'\n");
     assert_eq!(found.into_iter().collect::<Vec<_>>(), [("log".to_owned(), 4), ("mempool".to_owned(), 2)]);
