@@ -122,6 +122,7 @@ pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn
 /// other users cannot read new files.
 pub fn prepare_process() {
     close_new_files();
+    machine::warn_if_address_space_is_limited();
     machine::raise_file_limit(0);
 }
 

@@ -470,6 +470,24 @@ pub fn raise_file_limit(max_inbound: usize) {
     let _ = SCARCE.set(Budget { wanted, available });
 }
 
+/// glibc reserves 64 MB of address space for each thread. Under a limit, a process that uses little memory may then abort,
+/// or get no more threads. Neither failure names the limit.
+pub fn warn_if_address_space_is_limited() {
+    if std::env::var_os("MALLOC_ARENA_MAX").is_some_and(|arenas| arenas == "1") {
+        return;
+    }
+
+    // Only Linux has this file, and glibc.
+    let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
+    let limit = limits.lines().find_map(|line| line.strip_prefix("Max address space")?.split_whitespace().next());
+    if let Some(bytes) = limit.and_then(|limit| limit.parse::<u64>().ok()) {
+        tracing::warn!(
+            limit_mib = bytes >> 20,
+            "the address space is limited, so the node may abort or get no threads although it uses little memory; set MALLOC_ARENA_MAX=1, or raise the limit with ulimit -v, or LimitAS= of systemd"
+        );
+    }
+}
+
 pub fn share_descriptors(limit: usize) -> usize {
     SCARCE.get().map_or(limit, |budget| budget.share(limit))
 }

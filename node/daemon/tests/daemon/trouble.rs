@@ -193,3 +193,19 @@ fn a_killed_first_start_leaves_no_damage() {
     fs::write(index.join("lock"), "").unwrap();
     assert_sound("half-made");
 }
+
+#[test]
+fn a_limited_address_space_is_named() {
+    if !cfg!(target_os = "linux") {
+        return skip::even_in_ci("only Linux shows the limit");
+    }
+
+    // 64 GiB. If that fails, there is a lower limit already.
+    let limited = in_shell(r#"ulimit -v 67108864; unset MALLOC_ARENA_MAX; exec "$0" "$@""#);
+    let place = Place::new(&params());
+    let mut node = TestNode::spawn_program(limited, &place, "node", &[], &[]);
+    node.try_wait_until_it_answers();
+
+    let log = node.log();
+    assert!(log.contains("set MALLOC_ARENA_MAX=1, or raise the limit with ulimit -v"), "{log}");
+}

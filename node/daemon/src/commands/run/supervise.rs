@@ -120,6 +120,7 @@ fn notify_system_manager(state: &str) {
 pub(super) fn supervise(mut config: Config, bar: Bar) -> Result<()> {
     close_new_files();
     machine::leave_deleted_directory(config.location.data_dir());
+    machine::warn_if_address_space_is_limited();
     machine::raise_file_limit(config.node.max_inbound);
     config.node.max_inbound = machine::share_descriptors(config.node.max_inbound);
 
