@@ -9,7 +9,7 @@ use std::{env, path};
 use tally_primitives::text;
 
 use crate::files::{Readers, create_directory, replace_among_others};
-use crate::system::{OpenOptionsExt, mount_point};
+use crate::system::{OpenOptionsExt, as_owner_of_home, mount_point};
 
 /// Far more than the directories that somebody has on other disks.
 const MAX_BYTES: u64 = 1 << 20;
@@ -21,16 +21,15 @@ struct Disks {
 }
 
 impl Disks {
-    /// `None` without a home directory. Owners edit the file, and one that cannot be read may name any directory.
-    fn read() -> io::Result<Option<Disks>> {
-        let Some(home) = env::home_dir().filter(|home| home.is_absolute()) else { return Ok(None) };
+    /// Owners edit the file, and one that cannot be read may name any directory.
+    fn read(home: &Path) -> io::Result<Disks> {
         let file = home.join(".tallystick").join("disks");
         let mut bytes = Vec::new();
         let read = File::open(&file).and_then(|opened| text::read_limited(opened, MAX_BYTES, &mut bytes));
         match read.and_then(|()| Ok(text::decode(&bytes)?)) {
-            Ok(text) => Ok(Some(Disks { file, text })),
+            Ok(text) => Ok(Disks { file, text }),
             // Nothing is remembered yet.
-            Err(_) if file.symlink_metadata().is_err() => Ok(Some(Disks { file, text: String::new() })),
+            Err(_) if file.symlink_metadata().is_err() => Ok(Disks { file, text: String::new() }),
             Err(error) => {
                 Err(io::Error::other(format!("cannot read which disks it needs in {}: {error}", file.display())))
             }
@@ -42,11 +41,30 @@ impl Disks {
         let lines = self.text.lines().rev().filter_map(|line| line.split_once('\t'));
         lines.filter(|(_, known)| directory.starts_with(known)).map(|(mount, _)| Path::new(mount)).next()
     }
+
+    fn add(self, mount: &Path, directory: &Path) -> io::Result<()> {
+        let gap = if self.text.is_empty() || self.text.ends_with('\n') { "" } else { "\n" };
+        let line = format!("{gap}{}\t{}\n", mount.display(), directory.display());
+        create_directory(self.file.parent().unwrap_or(Path::new(".")))?;
+
+        if fs::read(&self.file).is_ok_and(|bytes| bytes != self.text.as_bytes()) {
+            // An editor has saved it in another form, which the new line would not fit.
+            return replace_among_others(&self.file, (self.text + &line).as_bytes(), Readers::Owner);
+        }
+        // One write, so that the lines of two programs cannot mix.
+        OpenOptions::new().append(true).create(true).mode(0o600).open(&self.file)?.write_all(line.as_bytes())
+    }
+}
+
+fn home() -> Option<PathBuf> {
+    env::home_dir().filter(|home| home.is_absolute())
 }
 
 /// Fails if a directory is on a disk that is not mounted. Call this before something new begins in it.
 pub fn require(directory: &Path) -> io::Result<()> {
-    let Some(disks) = Disks::read()? else { return Ok(()) };
+    let Some(home) = home() else { return Ok(()) };
+    let disks = as_owner_of_home(&home, || Disks::read(&home))?;
+
     let directory = path::absolute(directory)?;
     match disks.mount_of(&directory) {
         Some(mount) if mount_point(&directory)? != mount => Err(io::Error::new(
@@ -64,21 +82,19 @@ pub fn require(directory: &Path) -> io::Result<()> {
 /// Remembers the disk of a directory. Those on the system's disk or beside the home directory are always there, and
 /// temporary ones are not missed.
 pub fn remember(directory: &Path) -> io::Result<()> {
-    let Some(disks) = Disks::read()? else { return Ok(()) };
-    let (directory, mount) = (path::absolute(directory)?, mount_point(directory)?);
-    let is_elsewhere = mount.parent().is_some() && mount_point(&disks.file)? != mount;
-    let is_temporary = fs::canonicalize(&directory)?.starts_with(fs::canonicalize(env::temp_dir())?);
-    let known = disks.mount_of(&directory);
-    if known == Some(&mount) || known.is_none() && (!is_elsewhere || is_temporary) {
-        return Ok(());
-    }
-    let gap = if disks.text.is_empty() || disks.text.ends_with('\n') { "" } else { "\n" };
-    let line = format!("{gap}{}\t{}\n", mount.display(), directory.display());
-    create_directory(disks.file.parent().unwrap_or(Path::new(".")))?;
-    if fs::read(&disks.file).is_ok_and(|bytes| bytes != disks.text.as_bytes()) {
-        // An editor has saved it in another form, which the new line would not fit.
-        return replace_among_others(&disks.file, (disks.text + &line).as_bytes(), Readers::Owner);
-    }
-    // One write, so that the lines of two programs cannot mix.
-    OpenOptions::new().append(true).create(true).mode(0o600).open(&disks.file)?.write_all(line.as_bytes())
+    let Some(home) = home() else { return Ok(()) };
+    let directory = path::absolute(directory)?;
+    let mount = mount_point(&directory)?;
+    let real_path = fs::canonicalize(&directory)?;
+    let is_temporary = fs::canonicalize(env::temp_dir()).is_ok_and(|temporary| real_path.starts_with(temporary));
+
+    as_owner_of_home(&home, || {
+        let disks = Disks::read(&home)?;
+        let is_elsewhere = mount.parent().is_some() && mount_point(&disks.file)? != mount;
+        let is_news = match disks.mount_of(&directory) {
+            Some(known) => known != mount,
+            None => is_elsewhere && !is_temporary,
+        };
+        if is_news { disks.add(&mount, &directory) } else { Ok(()) }
+    })
 }

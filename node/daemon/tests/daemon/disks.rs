@@ -197,25 +197,70 @@ fn all_below(path: &Path) -> Vec<PathBuf> {
     entries.flat_map(|entry| all_below(&entry.unwrap().path())).chain([path.to_owned()]).collect()
 }
 
+const SERVICE: u32 = 4321;
+
+fn give_away(path: &PathBuf) -> std::io::Result<()> {
+    chown(path, Some(SERVICE), Some(SERVICE))
+}
+
+/// Gives the data directory `node` to another user. False if the test must be skipped.
+fn give_to_service(place: &Place) -> bool {
+    if !cfg!(target_os = "linux") || all_below(&place.data_dir("node")).iter().try_for_each(give_away).is_err() {
+        skip::even_in_ci("only root can run it, on Linux");
+        return false;
+    }
+
+    fs::set_permissions(place.directory.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    let real_path = place.directory.path().canonicalize().unwrap();
+    if let Some(closed) = real_path.ancestors().find(|folder| folder.metadata().unwrap().mode() & 0o001 == 0) {
+        skip::because(format_args!("another user must be able to enter {}", closed.display()));
+        return false;
+    }
+    true
+}
+
+#[test]
+fn root_guards_the_disk_of_another_user() {
+    let place = Place::new(&params());
+    stopped_node(&place, Engine::Redb);
+    if !give_to_service(&place) {
+        return;
+    }
+
+    let data_dir = place.data_dir("node");
+    let home = place.data_dir("home-of-root");
+    let settings = [("HOME", home.to_str().unwrap())];
+    let disks = home.join(".tallystick/disks");
+    let on_other_disk = format!("/other-disk\t{}\n", data_dir.display());
+    fs::create_dir_all(disks.parent().unwrap()).unwrap();
+    fs::set_permissions(&home, fs::Permissions::from_mode(0o700)).unwrap();
+
+    // The directory has moved, so its new disk is recorded.
+    fs::write(&disks, &on_other_disk).unwrap();
+    TestNode::start_with(&place, "node", &[], &settings).kill();
+    assert_eq!(fs::read_to_string(&disks).unwrap().lines().count(), 2);
+
+    // The directory is an empty mount point.
+    fs::write(&disks, &on_other_disk).unwrap();
+    fs::remove_dir_all(&data_dir).unwrap();
+    fs::create_dir(&data_dir).unwrap();
+    give_away(&data_dir).unwrap();
+    let mut node = TestNode::spawn_with(&place, "node", &[], &settings);
+    assert!(!node.try_wait_until_it_answers());
+    assert!(node.log().contains("its disk is not mounted at /other-disk"), "{}", node.log());
+}
+
 #[test]
 fn root_leaves_all_files_to_their_owner() {
-    const SERVICE: u32 = 4321;
     let place = Place::new(&params());
     let node = place.start("node", &[]);
     node.generate(5);
     node.kill();
+    if !give_to_service(&place) {
+        return;
+    }
 
     let data_dir = place.data_dir("node");
-    let give_away = |path: &PathBuf| chown(path, Some(SERVICE), Some(SERVICE));
-    if !cfg!(target_os = "linux") || all_below(&data_dir).iter().try_for_each(give_away).is_err() {
-        return skip::even_in_ci("only root can run it, on Linux");
-    }
-    fs::set_permissions(place.directory.path(), fs::Permissions::from_mode(0o755)).unwrap();
-    let real_path = place.directory.path().canonicalize().unwrap();
-    if let Some(closed) = real_path.ancestors().find(|folder| folder.metadata().unwrap().mode() & 0o001 == 0) {
-        return skip::because(format_args!("another user must be able to enter {}", closed.display()));
-    }
-
     let assert_owned = |what: &str| {
         let roots: Vec<_> =
             all_below(&data_dir).into_iter().filter(|path| path.metadata().unwrap().uid() != SERVICE).collect();

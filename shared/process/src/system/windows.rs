@@ -336,6 +336,11 @@ impl OtherUser {
     }
 }
 
+/// Runs `step` with unchanged permissions.
+pub(crate) fn as_owner_of_home<T>(_: &Path, step: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    step()
+}
+
 /// Fails: there are no network namespaces.
 pub fn enter_network(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())

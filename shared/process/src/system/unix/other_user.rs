@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use rustix::process::{Gid, Uid, getegid, geteuid};
+use rustix::process::{Gid, Uid, getegid, geteuid, getgid, getuid};
 
 /// While this exists, the thread has the rights of another user, and its new files belong to that user. Threads that it
 /// starts in that time keep those rights.
@@ -37,6 +37,22 @@ impl Drop for OtherUser {
         // If this fails, the thread only has fewer rights.
         let _ = switch(Uid::ROOT, self.own_group);
     }
+}
+
+/// Does one step in a home directory. If root is working as another user, that step has the rights of the home's owner
+/// instead: the other user may not enter root's home, and root must leave no file in somebody else's.
+pub(crate) fn as_owner_of_home<T>(home: &Path, step: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    let user = geteuid();
+    let group = getegid();
+    if user.is_root() || !getuid().is_root() {
+        return step();
+    }
+
+    switch(Uid::ROOT, getgid())?;
+    let owner = OtherUser::owner_of(home);
+    let outcome = step();
+    drop(owner);
+    switch(user, group).and(outcome)
 }
 
 /// The real and the saved ids stay, which allows the way back.
