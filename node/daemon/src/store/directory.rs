@@ -18,7 +18,7 @@ use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 use super::config::StoreConfig;
 use super::error::{LockError, OpenError};
 use super::flat::{FlatError, FlatFiles, Kind, Position};
-use super::index::{Engine, replacement};
+use super::index::{Engine, fjall, replacement};
 use super::ownership::{Maker, find_obstacle, index_entries};
 use super::{filters, tree};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};
@@ -240,7 +240,7 @@ pub fn genesis_in(directory: &Path) -> Option<BlockHash> {
 }
 
 /// Whether a directory belongs to a node. One sign is enough, because the others may be damaged or deleted: the genesis
-/// file, the node's key, block files, or an index. A database of sled is not a sign, because many programs have one.
+/// file, the node's key, block files, or an index.
 /// Fails if the system refuses to show that, perhaps because the files belong to another user.
 pub fn belongs_to_node(directory: &Path) -> Result<bool, OpenError> {
     let is_key =
@@ -249,7 +249,12 @@ pub fn belongs_to_node(directory: &Path) -> Result<bool, OpenError> {
     Ok(text_of(directory, GENESIS_FILE)?.trim().parse::<BlockHash>().is_ok()
         || is_key(&text_of(directory, KEY_FILE)?)
         || blocks.any(|entry| entry.file_name().to_str().is_some_and(|name| Kind::Block.number_of(name).is_some()))
-        || Engine::proven_in(&directory.join(INDEX_DIRECTORY)).is_some_and(|engine| engine != Engine::Sled))
+        || has_sign_of_index(&directory.join(INDEX_DIRECTORY)))
+}
+
+/// sled's files are not a sign, because many programs have files with those names.
+fn has_sign_of_index(index: &Path) -> bool {
+    Maker::Engine(Engine::Fjall).has_made(&index.join(fjall::KEYSPACES)) || Engine::Redb.is_likely_in(index)
 }
 
 /// The text of a small file; empty if it is missing or damaged.

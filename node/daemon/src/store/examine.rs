@@ -46,7 +46,7 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     check_drive(config, engine)?;
     refuse_obstacles(&path, Some(engine), engine)?;
 
-    let needs_trial = !engine.has_expensive_trial() || config.prune_target.is_some() || !has_first_block(config)?;
+    let needs_trial = needs_trial(config, engine, occasion)?;
     let mut findings = Findings { engine: Some(engine), ..Findings::default() };
     let outcome = twice_if_damaged(|| {
         findings.store = None;
@@ -61,6 +61,12 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
         outcome => outcome?,
     };
     Ok(findings)
+}
+
+/// A trial of sled copies the whole index. The ordinary start of a node with all blocks does without.
+fn needs_trial(config: &StoreConfig, engine: Engine, occasion: &Occasion) -> Result<bool, OpenError> {
+    let is_ordinary_start = matches!(occasion, Occasion::Start) && config.engine.is_none_or(|asked| asked == engine);
+    Ok(engine != Engine::Sled || !is_ordinary_start || config.prune_target.is_some() || !has_first_block(config)?)
 }
 
 /// One failure proves nothing: a flipped bit can make an engine panic, and so can a bug or the state of the machine.

@@ -44,7 +44,7 @@ impl Maker {
         match self {
             Self::FlatFiles => file_if(Kind::Block.number_of(name).or(Kind::Undo.number_of(name)).is_some()),
             Self::Engine(Engine::Fjall) => match name {
-                "keyspaces" => Some(Shape::Directory(are_keyspaces)),
+                fjall::KEYSPACES => Some(Shape::Directory(are_keyspaces)),
                 "lock" | "version" | fjall::JOURNAL => Some(Shape::File),
                 _ => file_if(name.strip_suffix(".jnl").is_some_and(|number| is_number(number, 10))),
             },

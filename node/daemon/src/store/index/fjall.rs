@@ -38,7 +38,7 @@ use super::{
 };
 use crate::machine::{self, failpoint};
 
-pub use self::internals::{has_keyspace, is_table};
+pub use self::internals::{KEYSPACES, has_keyspace, is_table};
 
 const KEYSPACE: &str = "index";
 pub const JOURNAL: &str = "recent.log";

@@ -221,11 +221,6 @@ impl Engine {
         })
     }
 
-    /// Whether a trial takes a copy of the index, or a second opening.
-    pub fn has_expensive_trial(self) -> bool {
-        self != Self::Fjall
-    }
-
     /// Opens an existing index for reading. Every engine discards data while it opens. Here the files are as before when
     /// the index is closed, unless [`IndexStore::end_trial`] was called.
     pub fn open_on_trial(self, directory: &Path) -> Result<Box<dyn IndexStore>> {

@@ -46,7 +46,7 @@ impl Engine {
     /// Whether `directory` looks like an index of this engine whose signature is damaged.
     pub fn is_likely_in(self, directory: &Path) -> bool {
         let names: &[&str] = match self {
-            Self::Fjall => &["keyspaces", "version"],
+            Self::Fjall => &[fjall::KEYSPACES, "version"],
             Self::Sled => &["blobs", "db"],
             Self::Redb => &[redb::FILE],
         };

@@ -18,7 +18,7 @@ use crate::store::index::{Engine, IndexError, Result, guarded, io_error, read_er
 use crate::store::tree;
 
 /// It has a numbered directory for each keyspace. Number 0 has the names of the others.
-const KEYSPACES: &str = "keyspaces";
+pub const KEYSPACES: &str = "keyspaces";
 const TABLES: &str = "tables";
 
 /// fjall ignores files with this prefix in the directory of a keyspace.
