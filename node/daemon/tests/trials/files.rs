@@ -2,6 +2,8 @@
 //!
 //! Either the node refuses, changes nothing, and has its chain once the file is back. Or it runs and keeps its height
 //! without peers. After more spends, a merge and a restart, its coins must be those of the reference validator.
+//!
+//! `blocks` and `index` are links to disks with foreign files, which no start, repair or command may change.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,14 +20,16 @@ use tally_node_core::validator::Validator;
 use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::units::Height;
-use tally_testing::node::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
+use tally_testing::node::{Place, TestNode, another, program, stderr, wait_for, wait_for_tip};
 
 use crate::Outcome;
+use crate::foreign::{Lookalikes, SharedDisks};
 use crate::numbers::Numbers;
 use crate::stage::copy;
 
 /// The outcomes that must not happen.
-pub const BAD: [&str; 6] = ["lost blocks", "wrong coins", "changed files", "wrong message", "dead", "hangs"];
+pub const BAD: [&str; 7] =
+    ["foreign files", "lost blocks", "wrong coins", "changed files", "wrong message", "dead", "hangs"];
 
 /// The heights of the snapshot, of the older copy, of the directory under test, and after the further spends.
 const SNAPSHOT: usize = 5;
@@ -90,7 +94,19 @@ enum Fault {
     Empty,
     Unreadable,
     Older,
+    /// An older folder is copied over it, so the newer files stay.
+    Overwritten,
 }
+
+/// What the operator does at the end of a trial. The cases take turns.
+#[derive(Clone, Copy)]
+enum Commands {
+    Repair,
+    Reindex,
+    BeginAgainFromSnapshot,
+}
+
+const COMMANDS: [Commands; 3] = [Commands::Repair, Commands::Reindex, Commands::BeginAgainFromSnapshot];
 
 struct Case {
     setup: Setup,
@@ -195,6 +211,7 @@ impl Stage {
             }
             if older.exists() && contents(&older) != contents(&current) {
                 faults.push(Fault::Older);
+                faults.extend(older.is_dir().then_some(Fault::Overwritten));
             }
             self.cases.extend(faults.into_iter().map(|fault| Case { setup, path: path.clone(), fault }));
         }
@@ -204,8 +221,13 @@ impl Stage {
         obey_permissions();
         let case = &self.cases[number as usize];
         let name = format!("node-{number}");
-        let trial = Trial { stage: self, case, directory: self.place.data_dir(&name), name };
-        copy(&self.place.data_dir(&case.setup.name()), &trial.directory);
+        let directory = self.place.data_dir(&name);
+        copy(&self.place.data_dir(&case.setup.name()), &directory);
+
+        let lookalikes = if number.is_multiple_of(2) { Lookalikes::Files } else { Lookalikes::Folders };
+        let disks = SharedDisks::behind(&directory, case.setup.engine, lookalikes);
+        let commands = COMMANDS[number as usize % COMMANDS.len()];
+        let trial = Trial { stage: self, case, name, directory, disks, commands };
 
         let outcome = crate::unless_broken(|| match trial.run() {
             Ok(word) => Outcome { word, what: String::new(), is_bad: false, why: String::new() },
@@ -276,6 +298,8 @@ struct Trial<'a> {
     case: &'a Case,
     name: String,
     directory: PathBuf,
+    disks: SharedDisks,
+    commands: Commands,
 }
 
 impl Trial<'_> {
@@ -288,6 +312,7 @@ impl Trial<'_> {
             Err(refusal) => {
                 self.check_refusal(&refusal, &before)?;
                 self.bring_file_back();
+                self.check_foreign_files("the refusal")?;
                 ("refuses", self.start_or_fail()?)
             }
         };
@@ -298,6 +323,7 @@ impl Trial<'_> {
         }
 
         self.make_readable();
+        self.check_foreign_files("the start")?;
         self.stage.give_blocks(&node, END);
         assert_eq!(node.stop(), Some(0));
         self.merge();
@@ -305,7 +331,42 @@ impl Trial<'_> {
         let node = self.start_or_fail()?;
         self.check_height(&node, END)?;
         assert_eq!(node.stop(), Some(0));
-        self.check_coins().map(|()| word)
+        self.check_coins()?;
+        self.check_foreign_files("the restart")?;
+
+        self.run_commands().map(|()| word)
+    }
+
+    fn run_commands(&self) -> Result<(), Wrong> {
+        let snapshot = self.directory.join("coins.snapshot").display().to_string();
+        match self.commands {
+            Commands::Repair => self.run_command(&["check", "--repair"]),
+            Commands::Reindex => self.run_command(&["reindex"]),
+            Commands::BeginAgainFromSnapshot => {
+                self.run_command(&["snapshot", "write", &snapshot, "--depth", "0"])?;
+                self.run_command(&["reindex", "--from-scratch"])?;
+                self.run_command(&["snapshot", "load", &snapshot, "--trust-the-file"])
+            }
+        }
+    }
+
+    /// Only a reindex may refuse, because it needs all blocks.
+    fn run_command(&self, words: &[&str]) -> Result<(), Wrong> {
+        let before = self.store_contents();
+        let output = program().args(words).args(self.stage.place.location(&self.name)).output().unwrap();
+
+        if !output.status.success() {
+            let refusal = stderr(&output);
+            let lacks_blocks = words == ["reindex"] && refusal.contains("cannot be rebuilt");
+            require(lacks_blocks, "dead", || format!("{words:?}: {refusal}"))?;
+            self.check_unchanged(&refusal, &before)?;
+        }
+        self.check_foreign_files(&words.join(" "))
+    }
+
+    fn check_foreign_files(&self, step: &str) -> Result<(), Wrong> {
+        let changed = self.disks.first_changed();
+        require(changed.is_none(), "foreign files", || format!("{step} has changed {changed:?}"))
     }
 
     fn file(&self) -> PathBuf {
@@ -324,18 +385,32 @@ impl Trial<'_> {
             Fault::Empty => fs::write(&file, "").unwrap(),
             Fault::Unreadable => fs::set_permissions(&file, fs::Permissions::from_mode(0o000)).unwrap(),
             Fault::Older => replace(&file, &self.file_in(&self.case.setup.older_name())),
+            Fault::Overwritten => copy(&self.file_in(&self.case.setup.older_name()), &file),
         }
     }
 
     fn make_readable(&self) {
-        // The node may have deleted or replaced it.
-        let _ = fs::set_permissions(self.file(), fs::Permissions::from_mode(0o700));
+        if self.case.fault == Fault::Unreadable {
+            // The node may have deleted or replaced it.
+            let _ = fs::set_permissions(self.file(), fs::Permissions::from_mode(0o755));
+        }
     }
 
     fn bring_file_back(&self) {
         match self.case.fault {
             Fault::Unreadable => self.make_readable(),
+            Fault::Overwritten => self.bring_overwritten_files_back(),
             _ => replace(&self.file(), &self.file_in(&self.case.setup.name())),
+        }
+    }
+
+    /// The files that the older copy lacked must have stayed.
+    fn bring_overwritten_files_back(&self) {
+        let original = self.file_in(&self.case.setup.name());
+        for path in contents(&self.file_in(&self.case.setup.older_name())).into_keys() {
+            if original.join(&path).is_file() {
+                fs::copy(original.join(&path), self.file().join(&path)).unwrap();
+            }
         }
     }
 
@@ -371,7 +446,10 @@ impl Trial<'_> {
         };
         require(refusal.contains(named.to_str().unwrap()), "wrong message", || refusal.to_owned())?;
         require(self.start().is_err(), "changed files", || format!("only the first start says: {refusal}"))?;
+        self.check_unchanged(refusal, before)
+    }
 
+    fn check_unchanged(&self, refusal: &str, before: &BTreeMap<PathBuf, Option<u64>>) -> Result<(), Wrong> {
         let after = self.store_contents();
         let changed = before.keys().chain(after.keys()).find(|path| before.get(*path) != after.get(*path));
         require(changed.is_none(), "changed files", || format!("{changed:?}, with: {refusal}"))

@@ -14,13 +14,14 @@
 //! | `truth` | all answers of a node about its chain |
 //! | `kills` | the program is killed, and must still have everything that it had acknowledged |
 //! | `flips` | one bit is flipped, and every answer must be right in the end |
-//! | `files` | one file is missing, empty, unreadable or old, and the chain must survive |
+//! | `files` | one file is missing, empty, unreadable or old, and the chain and the operator's files must survive |
 //! | `numbers` | repeatable random numbers |
 
 #![allow(clippy::unwrap_used, reason = "a trial ends as a test does, and its panic is its outcome")]
 
 mod files;
 mod flips;
+mod foreign;
 mod kills;
 mod numbers;
 mod stage;
