@@ -138,10 +138,14 @@ pub fn engine_of_index(config: &StoreConfig) -> Result<Option<Engine>, OpenError
     }
 
     let wanted = wanted_engine(config)?;
-    let is_proven =
-        |engine: &Engine| engine.is_proven_in(&index) || engine.is_proven_in(&index.join(replacement::MOVING));
-    if let Some(proven) = wanted.into_iter().chain(Engine::ALL).find(is_proven) {
-        return Ok(Some(proven));
+    let proven = wanted.filter(|engine| engine.is_proven_in(&index));
+    let proven =
+        proven.or_else(|| Engine::proven_in(&index.join(replacement::MOVING))).or_else(|| Engine::proven_in(&index));
+    if proven.is_some() {
+        return Ok(proven);
+    }
+    if Engine::ALL.iter().any(|engine| engine.is_proven_in(&index)) {
+        return Err(OpenError::SeveralEngines { index });
     }
 
     // Names alone count only where an index of that engine is to be expected.
@@ -398,7 +402,7 @@ fn close_part(part: &Path, own: &[PathBuf]) -> io::Result<()> {
         outcome = outcome.and(close_unless_link(path));
     }
 
-    if tree::entries(part)?.len() == own.len() {
+    if fs::read_dir(part)?.count() == own.len() {
         outcome = outcome.and(close_to_others(part));
     }
     outcome

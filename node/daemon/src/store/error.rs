@@ -39,6 +39,8 @@ pub enum OpenError {
     NotADirectory { path: PathBuf },
     #[error("{} is not the node's, and the index engine {engine} would take it for its own", path.display())]
     ForeignEntry { path: PathBuf, engine: Engine },
+    #[error("{} has databases of several engines, and only one can be the node's index", index.display())]
+    SeveralEngines { index: PathBuf },
     #[error("cannot finish the change to the verified store: the empty file {} is missing", mark.display())]
     AbsentDisk { mark: PathBuf },
     /// The operator has given the store up, and a part of it has moved.

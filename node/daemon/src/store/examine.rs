@@ -18,6 +18,9 @@ use super::{Result, Store, damaged, tree};
 /// A UTXO set with at most this many coins is checked at every start, which takes about 10 ms.
 const CHECK_AT_START_COINS: u64 = 20_000;
 
+/// An index of up to this size is copied in a moment.
+const QUICK_COPY_BYTES: u64 = 64 << 20;
+
 /// Why a store is examined.
 #[derive(Clone, Debug)]
 pub enum Occasion {
@@ -63,10 +66,15 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     Ok(findings)
 }
 
-/// A trial of sled copies the whole index. The ordinary start of a node with all blocks does without.
+/// A trial of sled copies the whole index. A large one does without at the ordinary start of a node with all blocks.
 fn needs_trial(config: &StoreConfig, engine: Engine, occasion: &Occasion) -> Result<bool, OpenError> {
+    let bytes = || tree::total_bytes(&engine.entries_in(&config.directory.join(INDEX_DIRECTORY)).unwrap_or_default());
+    if engine != Engine::Sled || bytes() <= QUICK_COPY_BYTES {
+        return Ok(true);
+    }
+
     let is_ordinary_start = matches!(occasion, Occasion::Start) && config.engine.is_none_or(|asked| asked == engine);
-    Ok(engine != Engine::Sled || !is_ordinary_start || config.prune_target.is_some() || !has_first_block(config)?)
+    Ok(!is_ordinary_start || config.prune_target.is_some() || !has_first_block(config)?)
 }
 
 /// One failure proves nothing: a flipped bit can make an engine panic, and so can a bug or the state of the machine.
@@ -152,9 +160,12 @@ fn find_problem(
         Occasion::Doubt => true,
         Occasion::Start => meta.stats.count <= CHECK_AT_START_COINS || store.inner.index.is_suspect(),
     };
-    // The conversion reads all of an old index.
     if needs_check && meta.version == INDEX_VERSION {
         store.check_index()?;
+    } else if store.inner.index.is_suspect() {
+        // The conversion reads all of an old index, but only after its trial.
+        store.inner.index.verify()?;
+        store.check_coins()?;
     }
     Ok(compare_with_files(store)?)
 }

@@ -141,12 +141,7 @@ impl<'a> LockedDirectory<'a> {
         loss: Option<&Problem>,
         progress: Progress<'_>,
     ) -> Result<Opened> {
-        let after_trial = examined.as_ref().map(|store| store.inner.index.end_trial()).transpose()?;
-        let store = match examined.filter(|_| after_trial == Some(AfterTrial::Ready)) {
-            Some(store) => store,
-            None => describe(self.config, &self.lock, engine.open(&self.index())?)?,
-        };
-
+        let store = self.end_trial(engine, examined)?;
         if store.meta().version == OLD_VERSION {
             migrate::migrate(store, engine, progress)?;
             return self.open(&Occasion::Start, progress);
@@ -160,6 +155,26 @@ impl<'a> LockedDirectory<'a> {
 
         let recovered = store.recover()?;
         Ok(Opened { store, rebuild: None, recovered })
+    }
+
+    /// Returns a store that can be written. Without `examined`, an attempt has failed, and a new trial comes first.
+    fn end_trial(&self, engine: Engine, examined: Option<Store>) -> Result<Store> {
+        let store = match examined {
+            Some(store) => store,
+            None => {
+                let index = engine.open_on_trial(&self.index())?;
+                index.verify()?;
+                describe(self.config, &self.lock, index)?
+            }
+        };
+
+        match store.inner.index.end_trial()? {
+            AfterTrial::Ready => Ok(store),
+            AfterTrial::OpenAgain => {
+                drop(store);
+                describe(self.config, &self.lock, engine.open(&self.index())?)
+            }
+        }
     }
 
     fn begin(&self, engines: Engines) -> Result<Opened> {

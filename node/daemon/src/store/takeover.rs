@@ -19,7 +19,7 @@ use super::directory::{
 };
 use super::error::OpenError;
 use super::flat::Kind;
-use super::index::Engine;
+use super::index::{Engine, strays};
 use super::ownership::Maker;
 use super::set_aside::{SecondStore, set_aside};
 use super::tree;
@@ -94,6 +94,10 @@ pub fn finish(config: &StoreConfig) -> Result<(), OpenError> {
         let last_of_second = flat_files(&second_store(config), Kind::Block).numbers()?.pop();
         flat_files(config, Kind::Block).renumber_from(last_of_second.map_or(0, |last| last.saturating_add(1)))?;
         delete_index(config, engine)?;
+        if let Some(new) = Engine::found_in(&second.join(CHECKED)) {
+            strays::free_names(&first.join(INDEX_DIRECTORY), new)?;
+        }
+
         remove_if_there(&first.join(REBUILD_FILE)).and_then(|()| advance(second, CHECKED, MOVING)).map_err(failed())?;
     }
     move_up(second, first).map_err(failed())
@@ -114,16 +118,13 @@ fn advance(second: &Path, from: &str, to: &str) -> io::Result<()> {
     sync_name(&second.join(to))
 }
 
-/// The engine of the first index. If that is too damaged to show one, it is that of the second, whose files take its place.
-/// Fails if they would meet a foreign entry.
+/// The engine of the first index. Fails if the files of the second index would meet a foreign entry there.
 fn engine_to_delete(first_index: &Path, second_index: &Path) -> Result<Option<Engine>, OpenError> {
-    let new = Engine::found_in(second_index);
-    let old = new.into_iter().chain(Engine::ALL).find(|engine| engine.is_proven_in(first_index));
+    let Some(new) = Engine::found_in(second_index) else { return Ok(None) };
 
-    if let Some(new) = new {
-        refuse_obstacles(first_index, old, new)?;
-    }
-    Ok(old.or(new))
+    let proven = if new.is_proven_in(first_index) { Some(new) } else { Engine::proven_in(first_index) };
+    let old = proven.or(new.is_likely_in(first_index).then_some(new));
+    refuse_obstacles(first_index, old, new).map(|()| old)
 }
 
 fn move_up(second: &Path, first: &Path) -> io::Result<()> {

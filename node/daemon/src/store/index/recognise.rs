@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Engine, fjall, redb};
 use crate::store::ownership::Maker;
+use crate::store::tree;
 
 /// The first bytes of one of an engine's files.
 pub struct Signature {
@@ -19,14 +20,31 @@ pub struct Signature {
 
 impl Signature {
     fn is_in(&self, directory: &Path) -> bool {
-        let path = directory.join(self.file);
-        let mut start = vec![0; self.start.len()];
-
-        // Opening a pipe would wait forever.
-        path.is_file()
-            && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
-            && start == self.start
+        first_bytes(&directory.join(self.file), self.start.len()).is_some_and(|start| start == self.start)
     }
+}
+
+fn first_bytes(path: &Path, count: usize) -> Option<Vec<u8>> {
+    // Opening a pipe would wait forever.
+    if !path.is_file() {
+        return None;
+    }
+
+    let mut bytes = vec![0; count];
+    File::open(path).ok()?.read_exact(&mut bytes).ok().map(|()| bytes)
+}
+
+/// `db` is such a common name that it needs a second sign.
+fn has_sign_of_sled(directory: &Path) -> bool {
+    // A segment begins with a checksum of 4 bytes, and its position in the log with the lower 63 bits inverted.
+    let has_segment = first_bytes(&directory.join("db"), 12).is_some_and(|header| header.ends_with(&[0xff, 0x7f]));
+
+    let own = Engine::Sled.entries_in(directory).unwrap_or_default();
+    let has_snapshot = own.iter().any(|path| path.extension().is_some_and(|digits| digits.len() == 16));
+    let is_alone =
+        own.contains(&directory.join("blobs")) && tree::entries(directory).is_ok_and(|all| all.len() == own.len());
+
+    has_segment || has_snapshot || is_alone
 }
 
 impl Engine {
@@ -45,16 +63,23 @@ impl Engine {
 
     /// Whether `directory` looks like an index of this engine whose signature is damaged.
     pub fn is_likely_in(self, directory: &Path) -> bool {
-        let names: &[&str] = match self {
-            Self::Fjall => &[fjall::KEYSPACES, "version"],
-            Self::Sled => &["blobs", "db"],
-            Self::Redb => &[redb::FILE],
-        };
-        names.iter().all(|name| Maker::Engine(self).has_made(&directory.join(name)))
+        let has = |name: &str| Maker::Engine(self).has_made(&directory.join(name));
+        match self {
+            Self::Fjall => has(fjall::KEYSPACES) && has("version"),
+            Self::Sled => has("db") && has_sign_of_sled(directory),
+            Self::Redb => has(redb::FILE),
+        }
     }
 
+    /// `None` also if several engines are proven: one of the databases may be another program's.
     pub fn proven_in(directory: &Path) -> Option<Self> {
-        Self::ALL.into_iter().find(|engine| engine.is_proven_in(directory))
+        let proven: Vec<Self> = Self::ALL.into_iter().filter(|engine| engine.is_proven_in(directory)).collect();
+        match proven[..] {
+            [only] => Some(only),
+            // Only a node writes this journal.
+            [Self::Fjall, ..] if directory.join(fjall::JOURNAL).is_file() => Some(Self::Fjall),
+            _ => None,
+        }
     }
 
     /// The proven engine, or else a likely one. That is not enough to delete a file.

@@ -25,7 +25,7 @@ use sled::transaction::{ConflictableTransactionError, TransactionError, Transact
 use tally_primitives::sync::lock;
 
 use super::replacement::Backup;
-use super::strays::move_top_strays;
+use super::strays::{move_strays, move_top_strays};
 use super::{
     AfterTrial, Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded,
     guarded_by, io_error, require_content, sync_with_parent,
@@ -78,6 +78,9 @@ impl SledIndex {
     /// Opens an existing index with a [`Backup`], if there is room for one.
     pub fn open_on_trial(directory: &Path, cache_bytes: u64) -> Result<Self> {
         require_content(&directory.join("db"))?;
+
+        // `blobs` may be replaced or deleted as a whole, and an editor's backup in it may be somebody's only copy.
+        move_strays(directory, &directory.join("blobs"), |name| name.parse::<u64>().is_err() && name != ".DS_Store")?;
 
         let backup = Backup::of(directory, Engine::Sled).map_err(|source| io_error("copying", directory, source))?;
         if backup.is_none() {

@@ -85,6 +85,7 @@ fn a_damaged_signature_keeps_the_engine() {
         let directory = store_with(engine);
         let index = directory.path().join("index");
         put(&index.join(engine.signature().file));
+        put(&index.join("notes.txt"));
 
         rebuilt(Store::open_for_reindex(&config(directory.path())).unwrap());
         assert_eq!(Engine::proven_in(&index), Some(engine));
@@ -97,12 +98,12 @@ fn common_names_are_not_an_index() {
     let directory = store_with(Engine::Fjall);
     let index = directory.path().join("index");
     fs::remove_dir_all(&index).unwrap();
-    for name in ["conf", "db", "version"] {
+    for name in ["conf", "db", "blobs/7", "version"] {
         put(&index.join(name));
     }
 
     assert!(rebuilt(open(directory.path())).tip().unwrap().is_some());
-    for name in ["conf", "db", "strays/1/version"] {
+    for name in ["conf", "db", "blobs/7", "strays/1/version"] {
         assert_eq!(fs::read_to_string(index.join(name)).unwrap(), TEXT);
     }
 }
@@ -114,6 +115,28 @@ fn another_programs_sled_is_not_a_node() {
 
     let error = Store::open(&config(directory.path())).err().unwrap();
     assert!(matches!(error, OpenError::NotANodes { found: "index", .. }), "{error}");
+}
+
+#[test]
+fn a_second_database_is_never_guessed_at() {
+    let directory = store_with(Engine::Redb);
+    let index = directory.path().join("index");
+    drop(Engine::Sled.open(&index).unwrap());
+
+    let error = Store::open(&config(directory.path())).err().unwrap();
+    assert!(matches!(error, OpenError::SeveralEngines { .. }), "{error}");
+
+    rebuilt(Store::open_for_reindex(&StoreConfig { engine: Some(Engine::Redb), ..config(directory.path()) }).unwrap());
+    assert!(Engine::Sled.is_proven_in(&index));
+}
+
+#[test]
+fn a_backup_among_blobs_survives_a_reindex() {
+    let directory = store_with(Engine::Sled);
+    put(&directory.path().join("index/blobs/notes.bak"));
+
+    rebuilt(Store::open_for_reindex(&config(directory.path())).unwrap());
+    assert_eq!(fs::read_to_string(directory.path().join("index/strays/1/notes.bak")).unwrap(), TEXT);
 }
 
 #[test]
