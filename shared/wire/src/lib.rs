@@ -9,6 +9,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`limits`] | how long each kind of message may be, and why |
+//! | `wrong_port` | recognises HTTP on a connection between peers |
 //! | [`inventory`] | [`InventoryItem`]: how blocks and transactions are announced and asked for |
 //! | [`version`] | [`Version`], the first message on every connection |
 //! | [`stand_in`] | the key in an address book for peers that only a proxy finds |

@@ -18,7 +18,7 @@ use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 use super::config::StoreConfig;
 use super::error::{LockError, OpenError};
 use super::flat::{FlatError, FlatFiles, Kind, Position};
-use super::index::{Engine, fjall, replacement};
+use super::index::{Engine, fjall, redb, replacement};
 use super::ownership::{Maker, find_obstacle, index_entries};
 use super::{filters, tree};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};
@@ -258,7 +258,8 @@ pub fn belongs_to_node(directory: &Path) -> Result<bool, OpenError> {
 
 /// sled's files are not a sign, because many programs have files with those names.
 fn has_sign_of_index(index: &Path) -> bool {
-    Maker::Engine(Engine::Fjall).has_made(&index.join(fjall::KEYSPACES)) || Engine::Redb.is_likely_in(index)
+    let has = |engine, name| index.join(name).exists() && Maker::Engine(engine).has_made(&index.join(name));
+    has(Engine::Fjall, fjall::KEYSPACES) || has(Engine::Redb, redb::FILE)
 }
 
 /// The text of a small file; empty if it is missing or damaged.

@@ -116,7 +116,7 @@ fn the_first_messages_are_short() {
 fn other_openings_are_refused() {
     let garbage = [&b"TALLYNX1\x20\x00"[..], &[9; 32], &[64, 0], &[7; 64]].concat();
     let cases: [(&[u8], &str); 5] = [
-        (b"GET / HTTP/1.1\r\n", "not a Tallystick connection"),
+        (b"GET / HTTP/1.1\r\n", "the ports are mixed up"),
         (b"TALLYNX9 and so on", "not a Tallystick connection"),
         (b"TALLYNX1\xff\xff", "has 65535 bytes instead of 32"),
         (b"TALLYNX1\x00\x00", "has 0 bytes instead of 32"),
