@@ -171,7 +171,7 @@ fn advice(Irreplaceable { problem, gap }: &Irreplaceable) -> &'static str {
             "nothing is changed: if you can bring the damaged file back, delete the mark and run `node check`. Otherwise `node reindex --from-scratch` sets the old data aside, and the node downloads the chain again"
         }
         (_, Gap::DamagedBlock { .. } | Gap::EndsEarly { .. }) => {
-            "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, `node reindex --from-scratch` sets the old data aside. Or delete the node's files in `index` and run `node reindex`, which keeps the blocks below the damage"
+            "nothing is changed: bring the file back, by mounting its disk or from a backup, and try again. If it is lost, delete the node's files in `index` and run `node reindex`, which keeps the blocks below the damage. Or `node reindex --from-scratch` sets all old data aside"
         }
         _ => BRING_BACK,
     }

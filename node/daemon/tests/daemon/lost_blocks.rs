@@ -78,6 +78,11 @@ fn damage_found_while_running_is_not_forgotten() {
 
     let node = place.start("node", &[]);
     node.refusal("getblock", &[json!(lost)]);
+
+    // The node's thread takes the report between two calls.
+    for _ in 0..2 {
+        node.call("getpeerinfo", &[]);
+    }
     stop(node);
 
     let _node = place.start("node", &["--connect", &peer.listen()]);
