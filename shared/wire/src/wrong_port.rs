@@ -1,6 +1,6 @@
 //! Recognises the first bytes of HTTP. A node has one port for peers and others for HTTP, and people mix them up.
 
-/// What has happened if a connection to or from a peer begins with these bytes.
+/// The message for a peer connection that begins with these bytes, if they are HTTP or TLS.
 pub(crate) const fn explain(start: [u8; 4]) -> Option<&'static str> {
     // A record of TLS begins with its type, and the major version 3.
     const TLS_ALERT: u8 = 21;

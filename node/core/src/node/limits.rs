@@ -251,7 +251,7 @@ pub(crate) fn dial_timeout_ms(target: &Target) -> u64 {
 
 /// If addresses are known but none answers, seeds are asked this long after the start.
 pub(crate) const DIRECT_SEED_PATIENCE_MS: u64 = 5_000;
-/// The same behind a proxy, where a connection takes longer.
+/// How long a node behind a proxy tries known addresses before it asks the seeds. Its connections take longer.
 pub const SEED_PATIENCE_MS: u64 = 30_000;
 /// The longest pause between two questions to the seeds. It doubles each time.
 pub const MAX_SEED_PAUSE_MS: u64 = 60 * 60_000;

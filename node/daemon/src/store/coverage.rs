@@ -63,7 +63,7 @@ fn header_of(found: &Found) -> Option<Header> {
     found.payload.first_chunk().map(Header::from_bytes)
 }
 
-/// What a block adds to its chain.
+/// A block, and the work that it adds to its chain.
 #[derive(Clone, Copy)]
 struct Link {
     hash: BlockHash,
