@@ -15,20 +15,32 @@ use super::{Book, Order, OrderId, SendRequest, View};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agreement {
     inputs: BTreeSet<OutPoint>,
-    /// Whether the owner has named them. `None` in older wallet files.
-    is_named: Option<bool>,
+    #[serde(rename = "is_named")]
+    chosen_by: ChosenBy,
     /// Outputs of replacements, which stand for the inputs that they have replaced.
     replacements: BTreeSet<OutPoint>,
     /// For `max`: the value of the inputs.
     max_value: Option<Amount>,
 }
 
+/// Who has chosen the coins of an agreement.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Option<bool>", into = "Option<bool>")]
+pub(super) enum ChosenBy {
+    /// With `--coins`.
+    Owner,
+    Wallet,
+    /// An older wallet file has not stored it.
+    #[default]
+    Unknown,
+}
+
 impl Agreement {
-    fn of(order: &Order, first: &Transaction, fee: Amount, is_named: Option<bool>) -> Agreement {
+    fn of(order: &Order, first: &Transaction, fee: Amount, chosen_by: ChosenBy) -> Agreement {
         let value = Amount::checked_sum(first.outputs.iter().map(|output| output.value).chain([fee]));
         Agreement {
             inputs: inputs(first).into_iter().collect(),
-            is_named,
+            chosen_by,
             replacements: BTreeSet::new(),
             max_value: order.terms.max_to().map(|_| value.unwrap_or_default()),
         }
@@ -45,21 +57,30 @@ impl Agreement {
 
     /// How many of the coins an attempt needs. A `max` of named coins is paid in full only with all of them.
     pub fn min_coins(&self) -> usize {
-        if self.max_value.is_some() && self.is_named == Some(true) { self.inputs.len() } else { 1 }
+        let is_max = self.max_value.is_some();
+        if is_max && self.chosen_by == ChosenBy::Owner { self.inputs.len() } else { 1 }
     }
 
     /// Whether an attempt may spend these coins, which are worth `value`. A replacement's change can be far larger than
     /// the change that it replaces, because `bump` may add a coin.
     pub fn allows(&self, coins: &[OutPoint], value: Amount) -> bool {
+        if coins.iter().all(|coin| self.inputs.contains(coin)) {
+            return true;
+        }
+
         let is_within_value = self.max_value.is_none_or(|max| value <= max);
-        coins.iter().all(|coin| self.inputs.contains(coin) || self.replacements.contains(coin) && is_within_value)
+        is_within_value && coins.iter().all(|coin| self.includes(coin))
     }
 
     /// Whether a `send` with these `--coins` asks for the same ones.
     pub(super) fn has_same_coins(&self, named: &[OutPoint]) -> bool {
-        match named {
-            [] => self.is_named != Some(true),
-            _ => self.is_named != Some(false) && self.inputs == named.iter().copied().collect(),
+        let names_no_coins = named.is_empty();
+        let names_the_inputs = !names_no_coins && self.inputs == named.iter().copied().collect();
+
+        match self.chosen_by {
+            ChosenBy::Owner => names_the_inputs,
+            ChosenBy::Wallet => names_no_coins,
+            ChosenBy::Unknown => names_the_inputs || names_no_coins,
         }
     }
 }
@@ -67,7 +88,11 @@ impl Agreement {
 impl Book {
     /// What limits the next attempt of an order. If an older file has lost the coins of a `max`, it allows none.
     pub fn agreement(&self, order: &Order) -> Option<Agreement> {
-        self.agreements.get(&order.id).cloned().or_else(|| order.terms.max_to().map(|_| Agreement::default()))
+        match self.agreements.get(&order.id) {
+            Some(agreement) => Some(agreement.clone()),
+            None if order.terms.max_to().is_some() => Some(Agreement::default()),
+            None => None,
+        }
     }
 
     /// Whether a `send` that means this order states a new agreement. A command that is merely repeated does not.
@@ -77,13 +102,14 @@ impl Book {
             _ => self.agreements.get(&order.id).is_none_or(|agreed| !agreed.has_same_coins(named)),
         };
         let has_other_source = order.options.as_ref().is_some_and(|options| options.from != request.options.from);
+        let has_other_terms = order.terms.digest != request.terms.digest;
 
-        order.is_cancelled || order.terms.digest != request.terms.digest || has_other_source || has_other_coins
+        order.is_cancelled || has_other_terms || has_other_source || has_other_coins
     }
 
-    pub(super) fn set_agreement(&mut self, order: &Order, first: &Transaction, fee: Amount, is_named: bool) {
-        if is_named || order.terms.max_to().is_some() {
-            self.agreements.insert(order.id, Agreement::of(order, first, fee, Some(is_named)));
+    pub(super) fn set_agreement(&mut self, order: &Order, first: &Transaction, fee: Amount, chosen_by: ChosenBy) {
+        if chosen_by == ChosenBy::Owner || order.terms.max_to().is_some() {
+            self.agreements.insert(order.id, Agreement::of(order, first, fee, chosen_by));
         } else {
             self.agreements.remove(&order.id);
         }
@@ -96,7 +122,8 @@ impl Book {
             if let Some(first) = first
                 && let Some(transaction) = self.graph.get(&first.txid)
             {
-                self.agreements.entry(order.id).or_insert_with(|| Agreement::of(order, transaction, first.fee, None));
+                let recover = || Agreement::of(order, transaction, first.fee, ChosenBy::Unknown);
+                self.agreements.entry(order.id).or_insert_with(recover);
             }
         }
     }
@@ -118,6 +145,7 @@ impl Book {
         let Some(old) = self.graph.get(&coin.txid) else { return Vec::new() };
         let Some(Output { lock, .. }) = old.outputs.get(coin.index as usize) else { return Vec::new() };
         let spent: BTreeSet<OutPoint> = inputs(old).into_iter().collect();
+
         // An address may have several outputs, of which the owner has named one.
         let rank = old.outputs[..coin.index as usize].iter().filter(|output| output.lock == *lock).count();
         let change_of = self.order_with(&coin.txid).filter(|order| !order.terms.pays(lock));
@@ -136,3 +164,27 @@ impl Book {
         view.places.keys().filter_map(replacement_in).collect()
     }
 }
+
+/// The stored form, `is_named`.
+impl From<Option<bool>> for ChosenBy {
+    fn from(is_named: Option<bool>) -> ChosenBy {
+        match is_named {
+            Some(true) => ChosenBy::Owner,
+            Some(false) => ChosenBy::Wallet,
+            None => ChosenBy::Unknown,
+        }
+    }
+}
+
+impl From<ChosenBy> for Option<bool> {
+    fn from(chosen_by: ChosenBy) -> Option<bool> {
+        match chosen_by {
+            ChosenBy::Owner => Some(true),
+            ChosenBy::Wallet => Some(false),
+            ChosenBy::Unknown => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

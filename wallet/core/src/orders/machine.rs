@@ -16,6 +16,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
+use super::agreement::ChosenBy;
 use super::{
     Attempt, Book, Fate, Intent, Options, Order, OrderError, OrderId, Place, SendRequest, Stage, Status, StatusChange,
     Stored, Terms, Transfers, View, graph,
@@ -275,9 +276,11 @@ impl Book {
         if order.id > self.last_id {
             self.note_earlier_payments(&order, &circumstances.earlier_payments);
         }
-        if circumstances.coins != CoinChoice::AsBefore {
-            let is_named = circumstances.coins == CoinChoice::ByOwner;
-            self.set_agreement(&order, &signed.stored.transaction, signed.fee, is_named);
+        let transaction = &signed.stored.transaction;
+        match circumstances.coins {
+            CoinChoice::AsBefore => {}
+            CoinChoice::ByWallet => self.set_agreement(&order, transaction, signed.fee, ChosenBy::Wallet),
+            CoinChoice::ByOwner => self.set_agreement(&order, transaction, signed.fee, ChosenBy::Owner),
         }
         self.put(order);
         self.graph.extend([signed.stored]);
