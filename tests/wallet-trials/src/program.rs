@@ -7,7 +7,7 @@ use serde_json::Value;
 use tally_testing::isolated;
 use tally_wallet::files::failpoint;
 use tally_wallet::program::args::Arguments;
-use tally_wallet::program::{Notices, ProgramError, commands};
+use tally_wallet::program::{self, Notices, ProgramError};
 
 /// A point of [`failpoint::NAMES`] at which the program is killed, and the visit, from 1.
 pub type Crash = (&'static str, u32);
@@ -97,7 +97,7 @@ pub fn run(arguments: &[String], fate: Fate) -> Said {
         Err(error) => return Said { result: Err(Failure::Refused(error.to_string())), notices: Vec::new() },
     };
     let collector = Notices::default();
-    let command = || commands::run(arguments, &collector);
+    let command = || program::run(arguments, &collector);
     let (outcome, mut notices) = collector.collect(|| match fate {
         Fate::Undisturbed => Ok(command()),
         Fate::Killed(crash) => crash_at(crash, command),

@@ -1,24 +1,18 @@
-//! The command line, as typed: all commands, and the options that several of them have. The arguments of each command are in its own file in
-//! [`crate::program::commands`]. [`crate::program::context`] resolves the global options once.
+//! The list of all commands, and the function that runs each. The arguments of a command are in its own file in
+//! [`super::commands`].
 
-use std::path::PathBuf;
-use std::str::FromStr;
-
-use clap::{Args, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
-use tally_primitives::units::{Amount, AmountParseError, FeeRate};
+use tally_process::arguments;
 use tally_process::help::{self, Groups};
-use tally_process::proxy::ProxyAddress;
-use tally_wire::peer_address::PeerAddress;
 
+use super::commands::partial::PartialCommand;
 use super::commands::{
-    addresses, channel, coins, create, history, messages, names, orders, partial, policy, replacing, send, swap, sweep,
-    transaction,
+    Printed, addresses, channel, coins, create, history, messages, names, orders, outline, partial, policy, replacing,
+    send, swap, sweep, transaction,
 };
-use crate::ledger::GAP_LIMIT;
-use crate::payments::fees::parse_rate;
-use crate::payments::plan::{FeeLimit, SendAmount};
-use crate::payments::pricing::FeeChoice;
+use super::options::Global;
+use super::{Context, Result};
 
 /// The wallet of Tallystick
 #[derive(Debug, Parser)]
@@ -53,59 +47,6 @@ Examples:
 
 Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment \
 may have been sent: `wallet retry` of its order is safe), 6 sent, but --wait has failed (do not pay again).";
-
-#[derive(Debug, Default, Args)]
-#[command(mut_args = |option| option.help_heading("Options of every command"))]
-pub struct Global {
-    /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet if it exists,
-    /// else alice]
-    #[arg(short, long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
-    pub wallet: Option<PathBuf>,
-    /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
-    /// settings (FILE.toml), else this machine's]
-    #[arg(long, global = true, value_name = "URL")]
-    pub rpc: Vec<String>,
-    /// Cookie file of the node: one for all --rpc, or one for each in the same order [default: as in the wallet's
-    /// settings, else ~/.tallystick/NETWORK/.cookie]
-    #[arg(long, global = true, value_name = "FILE", conflicts_with = "rpc_user")]
-    pub cookie: Vec<PathBuf>,
-    /// User that the nodes are configured with, instead of a cookie
-    #[arg(long, global = true, value_name = "NAME")]
-    pub rpc_user: Option<String>,
-    /// File with that user's password (or set TALLY_RPC_PASSWORD)
-    #[arg(long, global = true, value_name = "FILE", requires = "rpc_user")]
-    pub rpc_password_file: Option<PathBuf>,
-    /// File with a token that the nodes' owner has made for you, instead of a cookie (or set TALLY_RPC_TOKEN)
-    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user"])]
-    pub token_file: Option<PathBuf>,
-    /// File with your certificate and its key, instead of a cookie, for nodes with https:// (or set TALLY_RPC_CERTIFICATE)
-    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user", "token_file"])]
-    pub certificate: Option<PathBuf>,
-    /// Light mode, which needs no node of your own: follow the chain through this peer, given as HOST:PORT,
-    /// ID@HOST:PORT, or ID alone for a node behind NAT. If repeated, the peers are compared
-    #[arg(long, global = true, value_name = "PEER", conflicts_with_all = ["rpc", "cookie", "rpc_user", "token_file", "certificate"])]
-    pub light: Vec<PeerAddress>,
-    /// Public node that helps to find the peer of --light ID, as HOST:PORT, in addition to the network's seeds; may be
-    /// repeated
-    #[arg(long, global = true, value_name = "HOST")]
-    pub seed: Vec<PeerAddress>,
-    /// Connect to the peers of light mode only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; keep its
-    /// user and password in the wallet's settings
-    #[arg(long, global = true, value_name = "ADDR")]
-    pub proxy: Option<ProxyAddress>,
-    /// mainnet, testnet, devnet, local (the local testnet), or a network file [default: the wallet's own; mainnet for a new one]
-    #[arg(long, global = true, value_name = "NAME|FILE")]
-    pub network: Option<String>,
-    /// Read the wallet's passphrase from the first line of a file (or set TALLY_PASSPHRASE)
-    #[arg(long, global = true, value_name = "FILE")]
-    pub passphrase_file: Option<PathBuf>,
-    /// For programs that poll the wallet: keep one-time warnings for the next command without this option
-    #[arg(long, global = true)]
-    pub background: bool,
-    /// Print JSON, with all amounts in notches
-    #[arg(long, global = true)]
-    pub json: bool,
-}
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -162,7 +103,7 @@ pub enum Command {
     Policy(policy::PolicyCommand),
     /// Partially signed transactions (like Bitcoin's PSBT): sign together with others
     #[command(subcommand)]
-    Partial(partial::PartialCommand),
+    Partial(PartialCommand),
     /// Short for `wallet partial sign`
     Sign(partial::SignPartial),
     /// Short for `wallet partial combine`
@@ -193,64 +134,47 @@ pub enum Command {
     },
 }
 
-/// What every command that pays takes.
-#[derive(Debug, Args)]
-pub struct Paying {
-    #[command(flatten)]
-    pub fee: FeeOptions,
-    #[command(flatten)]
-    pub consent: Consent,
-}
-
-#[derive(Debug, Args)]
-pub struct FeeOptions {
-    /// Fee rate in notches per byte [default: by --confirm-within]
-    #[arg(long, value_name = "NOTCH_PER_BYTE", value_parser = parse_rate, conflicts_with = "confirm_within")]
-    pub fee_rate: Option<FeeRate>,
-    /// Use the node's estimate for a confirmation within N blocks [default: 6; for bump, speed-up and cancel 1]
-    #[arg(long, value_name = "BLOCKS", value_parser = clap::value_parser!(u32).range(1..=1008))]
-    pub confirm_within: Option<u32>,
-    /// Maximum fee, whatever the rate and the amount [default: 0.1, at most 1,000 notches per byte, and no more than is sent]
-    #[arg(long, value_name = "AMOUNT")]
-    pub max_fee: Option<Amount>,
-}
-
-impl FeeOptions {
-    pub fn choice(&self, default_blocks: u32) -> FeeChoice {
-        match self.fee_rate {
-            Some(rate) => FeeChoice::Rate(rate),
-            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
-        }
+pub(super) fn run_command(context: &Context, command: Command) -> Result<Printed> {
+    match command {
+        Command::Create(options) => create::create(context, &options),
+        Command::Restore(options) => create::restore(context, &options),
+        Command::Receive(options) => addresses::receive(context, &options),
+        Command::Address(options) => addresses::show_address(context, &options),
+        Command::Addresses(options) => addresses::list_addresses(context, &options),
+        Command::Label(options) => addresses::set_label(context, &options),
+        Command::Labels(command) => addresses::move_labels(context, &command),
+        Command::Name(options) => names::run(context, &options),
+        Command::Balance => coins::show_balance(context),
+        Command::Send(options) => send::send(context, &options),
+        Command::Retry(options) => send::retry::retry(context, &options),
+        Command::Abandon(options) => orders::abandon(context, &options),
+        Command::Orders(options) => orders::run(context, &options),
+        Command::Bump(options) => replacing::bump(context, &options),
+        Command::SpeedUp(options) => replacing::speed_up(context, &options),
+        Command::Cancel(options) => replacing::cancel(context, &options),
+        Command::Sweep(options) => sweep::run(context, &options),
+        Command::History(options) => history::show_history(context, &options),
+        Command::Transaction(options) => transaction::run(context, &options),
+        Command::Coins(options) => coins::show_or_change_coins(context, &options),
+        Command::Dump(options) => history::dump(context, &options),
+        Command::Broadcast(options) => partial::broadcast(context, &options),
+        Command::Policy(command) => policy::run(context, &command),
+        Command::Partial(command) => partial::run(context, &command),
+        Command::Sign(options) => partial::run(context, &PartialCommand::Sign(options)),
+        Command::Combine(options) => partial::run(context, &PartialCommand::Combine(options)),
+        Command::Swap(command) => swap::run(context, &command),
+        Command::Channel(command) => channel::run(context, &command),
+        Command::SignMessage(options) => messages::sign(context, &options),
+        Command::VerifyMessage(options) => messages::verify(context, &options),
+        Command::Words(options) => create::show_words(context, &options),
+        Command::Xpub => create::show_xpub(context),
+        Command::Outline => outline::run(context),
+        Command::Passphrase(options) => create::change_passphrase(context, &options),
+        Command::Completions { shell } => Ok(Printed::plain(script(shell))),
     }
-
-    pub fn limit(&self) -> FeeLimit {
-        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
-    }
 }
 
-#[derive(Clone, Copy, Debug, Args)]
-pub struct Consent {
-    /// Show the transaction, but send nothing
-    #[arg(long)]
-    pub dry_run: bool,
-    /// Do not ask before sending
-    #[arg(long, short)]
-    pub yes: bool,
-}
-
-pub(super) fn parse_send_amount(text: &str) -> Result<SendAmount, String> {
-    if text.trim().eq_ignore_ascii_case("max") {
-        return Ok(SendAmount::Max);
-    }
-    text.parse().map(SendAmount::Exactly).map_err(|error: AmountParseError| error.to_string())
-}
-
-/// Up to what a node answers within seconds.
-pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
-    clap::value_parser!(u32).range(i64::from(GAP_LIMIT)..=100_000)
-}
-
-/// Reads an argument that people paste, often with white space around it.
-pub(super) fn pasted<T: FromStr>(text: &str) -> Result<T, T::Err> {
-    text.trim().parse()
+fn script(shell: Shell) -> String {
+    let script = arguments::completions(shell, Arguments::command(), "wallet");
+    String::from_utf8_lossy(&script).trim_end().to_owned()
 }

@@ -22,10 +22,10 @@ use tally_rpc::client::Auth;
 use tally_rpc::own_node::OwnNode;
 use tally_wire::peer_address::PeerAddress;
 
-use super::args::{Consent, Global};
 use super::event_printer::print_events;
-use super::formats::{self, first_line};
+use super::formats::{self, UnreadableFile, first_line};
 use super::notices::note_new_certificate;
+use super::options::{Consent, Global};
 use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
 use crate::events::EventSink;
@@ -55,8 +55,8 @@ pub enum ContextError {
     NoPassword,
     #[error(transparent)]
     Testnet(#[from] FindError),
-    #[error("cannot read {}: {source}", path.display())]
-    Unreadable { path: PathBuf, source: io::Error },
+    #[error(transparent)]
+    Unreadable(#[from] UnreadableFile),
 }
 
 #[derive(Debug)]
@@ -518,7 +518,7 @@ fn cookie(path: &Path) -> Result<Auth, ContextError> {
 fn password(entry: &RpcEntry, notices: &Notices) -> Result<String, ContextError> {
     if let Some(path) = &entry.password_file {
         // Keep its spaces: the node compares the password with its own settings, letter by letter.
-        return first_line(path, notices).map(|line| line.trim_start_matches(BYTE_ORDER_MARK).to_owned());
+        return Ok(first_line(path, notices)?.trim_start_matches(BYTE_ORDER_MARK).to_owned());
     }
     env::var(RPC_PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).ok_or(ContextError::NoPassword)
 }

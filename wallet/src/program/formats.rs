@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
@@ -10,7 +10,6 @@ use tally_primitives::text::{self, BYTE_ORDER_MARK};
 use zeroize::Zeroizing;
 
 use super::Notices;
-use super::context::ContextError;
 use crate::files::replace::read_limited;
 
 pub use super::table::render;
@@ -31,11 +30,18 @@ pub fn for_terminal(text: &str) -> Option<String> {
     Some(picture.lines().map(|line| format!("{COLOURS}{line}{RESET}\n")).collect())
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("cannot read {}: {source}", path.display())]
+pub struct UnreadableFile {
+    pub path: PathBuf,
+    pub source: io::Error,
+}
+
 /// Most bytes of a file with a secret in its first line.
 const MAX_SECRET_BYTES: u64 = 1 << 20;
 
 /// The text of a file with at most `max_bytes`; `-` is standard input.
-pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, ContextError> {
+pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, UnreadableFile> {
     let bytes = match path == Path::new("-") {
         true => read_limited(io::stdin().lock(), max_bytes),
         false => File::open(path).and_then(|file| read_limited(file, max_bytes)),
@@ -44,7 +50,7 @@ pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, 
 }
 
 /// An argument that is a pasted text, the name of a file with that text, or `-` for standard input.
-pub fn read_pasted(argument: &str, max_bytes: u64) -> Result<String, ContextError> {
+pub fn read_pasted(argument: &str, max_bytes: u64) -> Result<String, UnreadableFile> {
     let path = Path::new(argument);
     match argument == "-" || path.is_file() {
         true => Ok(read_text_file(path, max_bytes)?.to_string()),
@@ -54,7 +60,7 @@ pub fn read_pasted(argument: &str, max_bytes: u64) -> Result<String, ContextErro
 
 /// The first line of a file that holds a secret, with the spaces and the byte order mark around it: an earlier version may have taken them for a
 /// part of the secret. [`crate::keys::words`] removes them.
-pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, ContextError> {
+pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, UnreadableFile> {
     let bytes = File::open(path).and_then(|file| read_limited(file, MAX_SECRET_BYTES));
     let is_marked = bytes.as_ref().is_ok_and(|bytes| bytes.starts_with("\u{feff}".as_bytes()));
     let text = decode(path, bytes)?;
@@ -70,10 +76,10 @@ pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, C
     Ok(secret)
 }
 
-fn decode(path: &Path, bytes: io::Result<Zeroizing<Vec<u8>>>) -> Result<Zeroizing<String>, ContextError> {
+fn decode(path: &Path, bytes: io::Result<Zeroizing<Vec<u8>>>) -> Result<Zeroizing<String>, UnreadableFile> {
     bytes
         .and_then(|bytes| Ok(Zeroizing::new(text::decode(&bytes)?)))
-        .map_err(|source| ContextError::Unreadable { path: path.to_owned(), source })
+        .map_err(|source| UnreadableFile { path: path.to_owned(), source })
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 use tally_primitives::text::hex_digits;
 use tally_primitives::transaction::OutPoint;
 
@@ -38,14 +37,6 @@ pub enum TypedTxid {
 pub struct TypedCoin {
     txid: TypedTxid,
     index: u32,
-}
-
-/// Shortens `TXID` or `TXID:INDEX`.
-pub fn shorten(id: &str) -> String {
-    match id.split_at_checked(ALL_DIGITS) {
-        Some((txid, index)) => ShortId::START.of(txid) + index,
-        None => id.to_owned(),
-    }
 }
 
 impl FromStr for TypedTxid {

@@ -12,8 +12,10 @@ use tally_process::shell::{self, take_option};
 use tally_process::system::is_own;
 use tally_process::testnet::{self, LocalTestnet, elsewhere};
 
-use super::args::{Arguments, Command, Global};
+use super::args::{Arguments, Command};
 use super::context::{Config, Context, ContextError, default_wallet};
+use super::options::Global;
+use super::person::wallet_of_person;
 use super::{Notices, ProgramError, person};
 use crate::files::replace::is_same_file;
 use crate::files::wallet_file::FileError;
@@ -57,22 +59,6 @@ fn context_of_person(wallet: PathBuf, global: Global, notices: &Notices) -> Resu
     elsewhere::note_skipped();
     let config = person::settings(&wallet, global.network.as_deref())?;
     Context::with_settings(wallet.clone(), config, Global { wallet: Some(wallet), ..global }, notices)
-}
-
-/// The second wallet of a command.
-pub fn file_or_person(typed: &Path, notices: &Notices) -> Result<PathBuf, ProgramError> {
-    let Some(wallet) = wallet_of_person(typed, notices) else { return Ok(typed.to_owned()) };
-    person::settings(&wallet, None).map(|_| wallet)
-}
-
-/// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
-/// wallet in another directory, so this says what it has chosen.
-fn wallet_of_person(typed: &Path, notices: &Notices) -> Option<PathBuf> {
-    let person = typed.to_str().filter(|_| is_missing(typed) || typed.is_dir())?;
-    let wallet = testnet::wallet_of(person)?;
-
-    notices.note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
-    Some(wallet)
 }
 
 /// Whether Alice's wallet would do for this command line.

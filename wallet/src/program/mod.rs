@@ -23,6 +23,7 @@ pub mod formats;
 pub mod ids;
 mod local;
 mod notices;
+pub mod options;
 mod outbid;
 mod person;
 pub mod prompt;
@@ -65,8 +66,10 @@ use crate::payments::selection::SelectionError;
 use crate::policies::PolicyUseError;
 use crate::sources::NodesError;
 use crate::sources::light::LightError;
-use args::{Arguments, Global};
+use args::{Arguments, Command};
 use commands::{Printed, SweepError};
+use formats::UnreadableFile;
+use options::{Global, parse_send_amount};
 use prompt::PromptError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
@@ -100,7 +103,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     // Advice about an order names the wallet even if the owner did not.
     let advised = context.command();
     let fail = |error: &ProgramError| fail(error, if error.order_hint().is_some() { &advised } else { &typed }, &words);
-    match commands::run_in(&context, arguments.command) {
+    match args::run_command(&context, arguments.command) {
         Ok(mut printed) => {
             let command = with_typed_options(&advised, &words);
             let written = commands::write_result(&mut io::stdout().lock(), &printed.for_stdout(&command));
@@ -114,6 +117,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         }
         Err(error) => fail(&error),
     }
+}
+
+/// Runs a parsed command line within this process, and returns its result instead of printing it.
+pub fn run(arguments: Arguments, notices: &Notices) -> Result<Printed> {
+    let context = local::context_for(&arguments.command, arguments.global, notices)?;
+    args::run_command(&context, arguments.command)
 }
 
 /// Adds the options of this command line that say how to open the wallet and how to reach its network.
@@ -198,7 +207,7 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
 
             let text = error.render().to_string();
             let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
-            let hint = recipients::hint_for_options(words).or_else(|| local::usage_hint(error, words));
+            let hint = hint_for_options(words).or_else(|| local::usage_hint(error, words));
             match hint.as_deref().or(tips.find(|tip| tip.contains("similar"))) {
                 Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),
                 None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
@@ -206,6 +215,30 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
         }
     }
     ExitCode::from(Code::Usage as u8)
+}
+
+/// The hint for `wallet send 5 --to bob` and `wallet send --to bob --amount 5`. `words` is the command line.
+fn hint_for_options(words: &[OsString]) -> Option<String> {
+    let mut words = words.to_vec();
+    let to = shell::take_option(&mut words, "--to");
+    let amount = shell::take_option(&mut words, "--amount");
+    let send = words.iter().position(|word| word == "send").filter(|_| to.is_some() || amount.is_some())?;
+
+    if let Some(to) = to {
+        words.insert(send + 1, to.into());
+    }
+    words.extend(amount.map(OsString::from));
+
+    // People paste hints, so it must be clear who gets how much.
+    let is_one_payment = |arguments: Arguments| match arguments.command {
+        Command::Send(send) => matches!(&send.recipients[..], [_, amount] if parse_send_amount(amount).is_ok()),
+        _ => false,
+    };
+    let command = match arguments::try_parse(words.clone()).is_ok_and(is_one_payment) {
+        true => Vec::from_iter(words.iter().skip(1).map(shell::word)).join(" "),
+        false => "send RECIPIENT AMOUNT".to_owned(),
+    };
+    Some(format!("the recipient and the amount need no option: `wallet {command}`"))
 }
 
 /// The exit codes of all Tallystick programs.
@@ -284,6 +317,12 @@ pub enum ProgramError {
 impl<E: Into<WalletError>> From<E> for ProgramError {
     fn from(error: E) -> ProgramError {
         ProgramError::Wallet(error.into())
+    }
+}
+
+impl From<UnreadableFile> for ProgramError {
+    fn from(error: UnreadableFile) -> ProgramError {
+        ContextError::from(error).into()
     }
 }
 

@@ -6,13 +6,30 @@
 use std::path::{Path, PathBuf};
 
 use tally_primitives::params::Params;
+use tally_process::files::is_missing;
 use tally_process::testnet::{self, LocalTestnet};
 
-use super::ProgramError;
 use super::context::{Config, RpcEntry, is_this_machine};
+use super::{Notices, ProgramError};
 use crate::files::network;
 use crate::files::replace::folder_of;
 use crate::files::wallet_file::Closed;
+
+/// The second wallet of a command.
+pub(super) fn file_or_person(typed: &Path, notices: &Notices) -> Result<PathBuf, ProgramError> {
+    let Some(wallet) = wallet_of_person(typed, notices) else { return Ok(typed.to_owned()) };
+    settings(&wallet, None).map(|_| wallet)
+}
+
+/// `--wallet alice` means the wallet of that person, unless there is a file of this name. The owner may have meant a
+/// wallet in another directory, so this says what it has chosen.
+pub(super) fn wallet_of_person(typed: &Path, notices: &Notices) -> Option<PathBuf> {
+    let person = typed.to_str().filter(|_| is_missing(typed) || typed.is_dir())?;
+    let wallet = testnet::wallet_of(person)?;
+
+    notices.note(format_args!("{} is {}, of the local testnet", typed.display(), wallet.display()));
+    Some(wallet)
+}
 
 /// Checks a person's wallet, and returns its settings with the addresses at which the testnet's nodes really are.
 pub(super) fn settings(wallet: &Path, typed_network: Option<&str>) -> Result<Config, ProgramError> {

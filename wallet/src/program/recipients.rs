@@ -1,14 +1,10 @@
 //! Recipients as people type them: a name, an address or a link, and an amount.
 
-use std::ffi::OsString;
-
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
-use tally_process::arguments;
-use tally_process::shell::{self, take_option};
 
-use super::args::{Arguments, Command, parse_send_amount};
+use super::options::parse_send_amount;
 use super::{Context, ProgramError, Result};
 use crate::ledger::Label;
 use crate::orders::SendAmount;
@@ -76,30 +72,6 @@ pub fn read(context: &Context, words: &[String]) -> Result<Vec<Payee>> {
         payees.push(Payee { address: request.address, amount, label: None, requested: request.amount });
     }
     Ok(payees)
-}
-
-/// The hint for `wallet send 5 --to bob` and `wallet send --to bob --amount 5`. `words` is the command line.
-pub fn hint_for_options(words: &[OsString]) -> Option<String> {
-    let mut words = words.to_vec();
-    let to = take_option(&mut words, "--to");
-    let amount = take_option(&mut words, "--amount");
-    let send = words.iter().position(|word| word == "send").filter(|_| to.is_some() || amount.is_some())?;
-
-    if let Some(to) = to {
-        words.insert(send + 1, to.into());
-    }
-    words.extend(amount.map(OsString::from));
-
-    // People paste hints, so it must be clear who gets how much.
-    let is_one_payment = |arguments: Arguments| match arguments.command {
-        Command::Send(send) => matches!(&send.recipients[..], [_, amount] if parse_send_amount(amount).is_ok()),
-        _ => false,
-    };
-    let command = match arguments::try_parse(words.clone()).is_ok_and(is_one_payment) {
-        true => Vec::from_iter(words.iter().skip(1).map(shell::word)).join(" "),
-        false => "send RECIPIENT AMOUNT".to_owned(),
-    };
-    Some(format!("the recipient and the amount need no option: `wallet {command}`"))
 }
 
 /// Whether a word is the unit of the amount before it. Programs print `12.50000000 TALLY`, and people paste that without quotes.

@@ -13,7 +13,7 @@ use tally_process::shell;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-use super::args::parse_send_amount;
+use super::options::parse_send_amount;
 use super::recipients::Payee;
 use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;

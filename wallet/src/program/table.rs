@@ -2,11 +2,10 @@
 
 use std::io;
 
+use tally_primitives::human::ShortId;
 use tally_process::table::Table;
 use tally_process::wrap::fill_lines;
 use terminal_size::{Width, terminal_size_of};
-
-use super::ids;
 
 const INDENT: &str = "  ";
 
@@ -88,7 +87,7 @@ impl Column {
     fn shorten(&mut self) {
         let without_seconds = |time: &String| time.rsplit_once(':').map_or(time.as_str(), |(rest, _)| rest).to_owned();
         match self.title.as_str() {
-            "transaction" | "coin" => self.cells = self.cells.iter().map(|id| ids::shorten(id)).collect(),
+            "transaction" | "coin" => self.cells = self.cells.iter().map(|id| shorten_id(id)).collect(),
             "time (UTC)" => self.cells = self.cells.iter().map(without_seconds).collect(),
             _ => {}
         }
@@ -104,6 +103,16 @@ impl Column {
 fn wrap_indented(text: &str, width: usize) -> Vec<String> {
     let lines = fill_lines(text.split_whitespace(), width.saturating_sub(INDENT.len()), "");
     lines.iter().map(|line| format!("{INDENT}{line}")).collect()
+}
+
+/// Shortens `TXID` or `TXID:INDEX`.
+pub(super) fn shorten_id(id: &str) -> String {
+    const TXID_DIGITS: usize = 64;
+
+    match id.split_at_checked(TXID_DIGITS) {
+        Some((txid, index)) => ShortId::START.of(txid) + index,
+        None => id.to_owned(),
+    }
 }
 
 #[cfg(test)]

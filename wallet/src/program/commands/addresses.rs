@@ -21,9 +21,9 @@ use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, impo
 use crate::payments::addresses::PaymentRequest;
 use crate::payments::plan::PaymentError;
 use crate::payments::{OnlineWallet, Wallet, WalletError};
-use crate::program::args::pasted;
 use crate::program::formats::{self, render, text_or};
 use crate::program::ids::{TypedCoin, TypedTxid};
+use crate::program::options::pasted;
 use crate::program::{Context, ProgramError, Result};
 use crate::sources::{NodesError, Scope};
 
@@ -78,7 +78,7 @@ pub struct AddressesArgs {
     pub unused: bool,
 }
 
-pub(super) fn show_address(context: &Context, options: &AddressArgs) -> Result<Printed> {
+pub(crate) fn show_address(context: &Context, options: &AddressArgs) -> Result<Printed> {
     let mut online = context.online()?;
     learn_used(context, &mut online)?;
     let address = if options.new { online.wallet.new_address()? } else { online.wallet.unused_address()? };
@@ -137,7 +137,7 @@ struct ShownRequest {
     uri: String,
 }
 
-pub(super) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
+pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     let amount = options.amount()?;
     // Nobody could pay that.
     if let Some(amount) = amount.filter(|amount| *amount < DUST) {
@@ -209,7 +209,7 @@ struct ShownAddress {
     label: Option<Label>,
 }
 
-pub(super) fn list_addresses(context: &Context, options: &AddressesArgs) -> Result<Printed> {
+pub(crate) fn list_addresses(context: &Context, options: &AddressesArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
     let maturity = wallet.params.coinbase_maturity;
     let mut balances: BTreeMap<KeyPath, Amount> = BTreeMap::new();
@@ -290,7 +290,7 @@ struct Noted {
     label: Option<Label>,
 }
 
-pub(super) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printed> {
+pub(crate) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printed> {
     let mut wallet = context.open()?;
     let text = options.subject.trim();
     let subject = match (text.parse::<TypedTxid>(), text.parse::<TypedCoin>()) {
@@ -333,7 +333,7 @@ struct Imported {
     skipped: usize,
 }
 
-pub(super) fn move_labels(context: &Context, command: &LabelsCommand) -> Result<Printed> {
+pub(crate) fn move_labels(context: &Context, command: &LabelsCommand) -> Result<Printed> {
     match command {
         LabelsCommand::Export => {
             let wallet = context.open()?;

@@ -133,7 +133,7 @@ const LOCK_SECONDS: u32 = 24 * 60 * 60;
 /// The same for networks where blocks are made on demand.
 const LOCK_BLOCKS: u32 = 100;
 
-pub(super) fn run(context: &Context, command: &ChannelCommand) -> Result<Printed> {
+pub(crate) fn run(context: &Context, command: &ChannelCommand) -> Result<Printed> {
     let shown = match command {
         ChannelCommand::Open(options) => return open(context, options),
         ChannelCommand::Accept(options) => accept(context, options)?,

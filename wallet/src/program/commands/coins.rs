@@ -19,9 +19,9 @@ use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin,
 use crate::payments::plan::{self, FeeLimit, Request, Signer, key_input};
 use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
-use crate::program::args::{Paying, pasted};
 use crate::program::formats::{render, text_or};
 use crate::program::ids::{TypedCoin, resolve_coins};
+use crate::program::options::{Paying, pasted};
 use crate::program::{Context, Result};
 use crate::sources::{NodesError, Scope};
 
@@ -65,7 +65,7 @@ struct ShownBalance {
     policies: Vec<ListedPolicy>,
 }
 
-pub(super) fn show_balance(context: &Context) -> Result<Printed> {
+pub(crate) fn show_balance(context: &Context) -> Result<Printed> {
     let (OnlineWallet { wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
     let balance = Balance::of(&snapshot.coins, snapshot.height, wallet.params.coinbase_maturity);
     let Balance { confirmed, pending, immature } = balance.ok_or(NodesError::Overflow)?;
@@ -143,7 +143,7 @@ struct ShownCoin {
     spent_by: Option<Txid>,
 }
 
-pub(super) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Result<Printed> {
+pub(crate) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Result<Printed> {
     match &options.action {
         None => list(context),
         Some(CoinsAction::Freeze(list)) => freeze(context, &resolve_coins(context, &list.coins)?),

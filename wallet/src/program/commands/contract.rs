@@ -247,7 +247,7 @@ fn is_mistake(error: &ProgramError) -> bool {
             matches!(error, NodesError::WrongNetwork { .. }) || error.needs_node()
         }
         ProgramError::Prompt(error) => !matches!(error, PromptError::Io(_)),
-        ProgramError::Context(error) => !matches!(error, ContextError::Unreadable { .. }),
+        ProgramError::Context(error) => !matches!(error, ContextError::Unreadable(_)),
         ProgramError::Config(error) => !matches!(error, ConfigError::Unreadable { .. }),
         ProgramError::Wallet(WalletError::Keys(_))
         | ProgramError::Contract(_)

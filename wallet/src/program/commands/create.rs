@@ -21,9 +21,9 @@ use crate::keys::words::{earlier_extensions, without_margins};
 use crate::keys::{Account, AccountKey, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{ChangeSet, GAP_LIMIT, Ledger, Rows};
 use crate::payments::{OnlineWallet, Wallet, WalletError};
-use crate::program::args::gap_parser;
 use crate::program::event_printer::print_events;
 use crate::program::formats::{self, first_line};
+use crate::program::options::gap_parser;
 use crate::program::{Context, ProgramError, Result, command_for, prompt};
 use crate::sources::{Nodes, Scope, scan_chain};
 
@@ -94,7 +94,7 @@ struct Made<'a> {
     rests: Vec<String>,
 }
 
-pub(super) fn create(context: &Context, options: &Create) -> Result<Printed> {
+pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let keys = |params: &Params| match &options.watch {
         Some(text) => watched(text, params),
         None => {
@@ -178,7 +178,7 @@ fn in_rows(words: &str) -> String {
 
 const MAX_WORDS_BYTES: u64 = 64 << 10;
 
-pub(super) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
+pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     let read = |params: &Params| {
         let words = Words::parse(&read_words(options.words_file.as_deref())?)?;
         let is_used = |backup: &Backup| is_used(backup, params, options.gap, &mut context.nodes(params)?);
@@ -328,7 +328,7 @@ struct ShownWords {
     extension: Option<Zeroizing<String>>,
 }
 
-pub(super) fn show_words(context: &Context, options: &WordsArgs) -> Result<Printed> {
+pub(crate) fn show_words(context: &Context, options: &WordsArgs) -> Result<Printed> {
     let wallet = context.open()?;
     let Backup { words, extension } = wallet.file.keys.backup().ok_or(KeysError::WatchOnly)?;
     let question = "Anybody who sees the recovery phrase can take all the money. Are you alone?";
@@ -348,7 +348,7 @@ struct ShownXpub {
     path: String,
 }
 
-pub(super) fn show_xpub(context: &Context) -> Result<Printed> {
+pub(crate) fn show_xpub(context: &Context) -> Result<Printed> {
     let wallet = context.open()?;
     let coin = CoinType::from(&wallet.params.address_prefix);
     let xpub = wallet.account.key().to_string();
@@ -362,7 +362,7 @@ struct Changed<'a> {
     encrypted: bool,
 }
 
-pub(super) fn change_passphrase(context: &Context, options: &PassphraseArgs) -> Result<Printed> {
+pub(crate) fn change_passphrase(context: &Context, options: &PassphraseArgs) -> Result<Printed> {
     let mut wallet = context.open()?;
     let protection = match options.remove {
         true => Protection::None,

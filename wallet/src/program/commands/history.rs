@@ -62,7 +62,7 @@ struct Labelled<'a> {
     is_reward: bool,
 }
 
-pub(super) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
+pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
     let owners = context.owners();
@@ -138,7 +138,7 @@ struct DumpRow {
     memo: Option<String>,
 }
 
-pub(super) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
+pub(crate) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
     let mut entries: Vec<(Height, &Entry)> =
         snapshot.history.iter().filter_map(|entry| Some((entry.height?, entry))).collect();

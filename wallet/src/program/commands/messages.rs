@@ -9,7 +9,8 @@ use serde_json::json;
 use super::Printed;
 use crate::files::replace::read_limited;
 use crate::keys::messages;
-use crate::program::{Context, ContextError, ProgramError, Result};
+use crate::program::formats::UnreadableFile;
+use crate::program::{Context, ProgramError, Result};
 
 #[derive(Debug, Args)]
 pub struct SignMessage {
@@ -32,7 +33,7 @@ pub struct VerifyMessage {
 /// The longest message that is read from standard input.
 const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 
-pub(super) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> {
+pub(crate) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> {
     let mut wallet = context.open()?;
     let address = context.address_in(&options.address, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
@@ -41,7 +42,7 @@ pub(super) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> 
     Ok(Printed::new(context, &json!({ "address": address, "signature": signature }), &signature))
 }
 
-pub(super) fn verify(context: &Context, options: &VerifyMessage) -> Result<Printed> {
+pub(crate) fn verify(context: &Context, options: &VerifyMessage) -> Result<Printed> {
     let address = context.request_in(options.address.trim())?.address;
     messages::verify(&address, &bytes_of(&options.message)?, &options.signature)?;
     let text = format!("The owner of {address} signed this message.");
@@ -53,5 +54,5 @@ fn bytes_of(message: &str) -> Result<Vec<u8>> {
         return Ok(message.as_bytes().to_vec());
     }
     let bytes = read_limited(io::stdin().lock(), MAX_MESSAGE_BYTES);
-    Ok(bytes.map_err(|source| ContextError::Unreadable { path: PathBuf::from("-"), source })?.to_vec())
+    Ok(bytes.map_err(|source| UnreadableFile { path: PathBuf::from("-"), source })?.to_vec())
 }

@@ -3,7 +3,7 @@
 //!
 //! To add a command:
 //! 1. Add a file here, with its arguments first and a function that returns [`Printed`]. `messages.rs` is a short example.
-//! 2. Name the command in [`Command`] and in a group of the help (`args.rs`), and call the function in [`run`] below.
+//! 2. In `../args.rs`, name the command in `Command` and in a group of the help, and call the function in `run_command`.
 //! 3. Test it in `wallet/tests/cli`, and describe it in `docs/src/wallet.md`.
 //!
 //! What a command decides about coins and payments belongs to the library, outside of `program`.
@@ -19,7 +19,7 @@ pub mod history;
 pub mod messages;
 pub mod names;
 pub mod orders;
-mod outline;
+pub(super) mod outline;
 pub mod partial;
 mod paying;
 pub mod policy;
@@ -33,24 +33,20 @@ pub mod transaction;
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
 
-use clap::CommandFactory;
-use clap_complete::Shell;
 use serde::Serialize;
 use tally_primitives::hash::Txid;
 use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_process::tally::commands_in;
-use tally_process::{arguments, wrap};
+use tally_process::wrap;
 
-use super::args::{Arguments, Command};
 use super::context::{Context, command_for};
-use super::{Notices, ProgramError, Result, local};
+use super::{Notices, ProgramError, Result};
 use crate::files::replace::FileLock;
 use crate::ledger::Snapshot;
 use crate::orders::{Event, OrderId};
 use crate::payments::{OnlineWallet, Wallet};
 use crate::sources::Scope;
-use partial::PartialCommand;
 
 pub(super) use reporting::write_result;
 pub use sweep::SweepError;
@@ -98,7 +94,7 @@ impl Printed {
         }
     }
 
-    fn plain(text: String) -> Printed {
+    pub(super) fn plain(text: String) -> Printed {
         Printed {
             text,
             is_data: true,
@@ -166,54 +162,4 @@ fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
         ));
     }
     Ok((online, snapshot))
-}
-
-pub fn run(arguments: Arguments, notices: &Notices) -> Result<Printed> {
-    let context = local::context_for(&arguments.command, arguments.global, notices)?;
-    run_in(&context, arguments.command)
-}
-
-pub(super) fn run_in(context: &Context, command: Command) -> Result<Printed> {
-    match command {
-        Command::Create(options) => create::create(context, &options),
-        Command::Restore(options) => create::restore(context, &options),
-        Command::Receive(options) => addresses::receive(context, &options),
-        Command::Address(options) => addresses::show_address(context, &options),
-        Command::Addresses(options) => addresses::list_addresses(context, &options),
-        Command::Label(options) => addresses::set_label(context, &options),
-        Command::Labels(command) => addresses::move_labels(context, &command),
-        Command::Name(options) => names::run(context, &options),
-        Command::Balance => coins::show_balance(context),
-        Command::Send(options) => send::send(context, &options),
-        Command::Retry(options) => send::retry::retry(context, &options),
-        Command::Abandon(options) => orders::abandon(context, &options),
-        Command::Orders(options) => orders::run(context, &options),
-        Command::Bump(options) => replacing::bump(context, &options),
-        Command::SpeedUp(options) => replacing::speed_up(context, &options),
-        Command::Cancel(options) => replacing::cancel(context, &options),
-        Command::Sweep(options) => sweep::run(context, &options),
-        Command::History(options) => history::show_history(context, &options),
-        Command::Transaction(options) => transaction::run(context, &options),
-        Command::Coins(options) => coins::show_or_change_coins(context, &options),
-        Command::Dump(options) => history::dump(context, &options),
-        Command::Broadcast(options) => partial::broadcast(context, &options),
-        Command::Policy(command) => policy::run(context, &command),
-        Command::Partial(command) => partial::run(context, &command),
-        Command::Sign(options) => partial::run(context, &PartialCommand::Sign(options)),
-        Command::Combine(options) => partial::run(context, &PartialCommand::Combine(options)),
-        Command::Swap(command) => swap::run(context, &command),
-        Command::Channel(command) => channel::run(context, &command),
-        Command::SignMessage(options) => messages::sign(context, &options),
-        Command::VerifyMessage(options) => messages::verify(context, &options),
-        Command::Words(options) => create::show_words(context, &options),
-        Command::Xpub => create::show_xpub(context),
-        Command::Outline => outline::run(context),
-        Command::Passphrase(options) => create::change_passphrase(context, &options),
-        Command::Completions { shell } => Ok(Printed::plain(script(shell))),
-    }
-}
-
-fn script(shell: Shell) -> String {
-    let script = arguments::completions(shell, Arguments::command(), "wallet");
-    String::from_utf8_lossy(&script).trim_end().to_owned()
 }

@@ -30,7 +30,7 @@ pub struct NameArgs {
     pub remove: bool,
 }
 
-pub(super) fn run(context: &Context, options: &NameArgs) -> Result<Printed> {
+pub(crate) fn run(context: &Context, options: &NameArgs) -> Result<Printed> {
     if let Some(name) = options.name.as_ref().filter(|_| options.remove || options.address.is_some()) {
         change(context, name, options.address.as_deref())?;
     }

@@ -14,9 +14,9 @@ use crate::ledger::{Label, saturating_sum};
 use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
 use crate::payments::{OrderHandling, SyncOptions, Wallet, few};
 use crate::policies::UnixTime;
-use crate::program::args::pasted;
 use crate::program::event_printer::advice_text;
 use crate::program::formats::{render, text_or};
+use crate::program::options::pasted;
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
 
@@ -86,7 +86,7 @@ struct ShownRecipient {
     amount: SendAmount,
 }
 
-pub(super) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
+pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let mut online = context.online()?;
     online.sync(without_resending(context))?;
 
@@ -205,7 +205,7 @@ fn text(orders: &[ShownOrder]) -> String {
     if advice.is_empty() { table } else { format!("{table}\n\n{}", advice.join("\n")) }
 }
 
-pub(super) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
+pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
     let mut online = context.online()?;
     let (lock, _) = online.lock_and_sync(without_resending(context))?;
     let id = online.wallet.check_reference(options.order)?;

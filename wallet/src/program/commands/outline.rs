@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{Printed, to_json};
 use crate::program::{Context, Result};
 
-pub(super) fn run(context: &Context) -> Result<Printed> {
+pub(crate) fn run(context: &Context) -> Result<Printed> {
     let mut wallet = context.open_without_cache()?;
     if !context.is_background {
         wallet.report_stored_news();

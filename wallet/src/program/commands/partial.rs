@@ -35,11 +35,11 @@ use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing
 use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::policies::{Condition, KeyNames, PolicyUseError};
-use crate::program::args::parse_send_amount;
 use crate::program::formats::{self, first_line};
+use crate::program::options::parse_send_amount;
 use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
-use crate::program::{Context, ContextError, ProgramError, Result, prompt};
+use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::{Nodes, Scope, coins_at};
 
 #[derive(Debug, Subcommand)]
@@ -152,7 +152,7 @@ pub struct Replacement {
 /// The longest file that is read, including the rest of a mail.
 const MAX_FILE_BYTES: u64 = 8_000_000;
 
-pub(super) fn run(context: &Context, command: &PartialCommand) -> Result<Printed> {
+pub(crate) fn run(context: &Context, command: &PartialCommand) -> Result<Printed> {
     let written = match command {
         PartialCommand::Create(options) => make(context, options)?,
         PartialCommand::Inspect(file) => {
@@ -262,7 +262,7 @@ fn check_output(output: &OutputFile) -> Result<(), FileError> {
     output.output.as_ref().map_or(Ok(()), check)
 }
 
-pub(super) fn read_text(path: &Path) -> Result<String, ContextError> {
+pub(super) fn read_text(path: &Path) -> Result<String> {
     Ok(formats::read_text_file(path, MAX_FILE_BYTES)?.to_string())
 }
 
@@ -536,7 +536,7 @@ fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Re
     }
 }
 
-pub(super) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {
+pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {
     let text = formats::read_pasted(&options.transaction, MAX_FILE_BYTES)?;
     let txid = match PartialTransaction::is_in(&text) {
         true => {

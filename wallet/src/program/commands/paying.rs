@@ -20,9 +20,9 @@ use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
 use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
-use crate::program::args::Consent;
 use crate::program::event_printer::advice_text;
 use crate::program::flow::{Flow, Row};
+use crate::program::options::Consent;
 use crate::program::{Context, Notices, Result, prompt};
 use crate::sources::NodesError;
 

@@ -111,7 +111,7 @@ pub struct ForgetPolicy {
 const ANYBODYS: &str = "Warning: one way of spending needs no signature. Anybody can take the coins as soon as its time lock ends or its \
                         secret is known.";
 
-pub(super) fn run(context: &Context, command: &PolicyCommand) -> Result<Printed> {
+pub(crate) fn run(context: &Context, command: &PolicyCommand) -> Result<Printed> {
     match command {
         PolicyCommand::Key => {
             let key = context.open()?.new_policy_key()?;

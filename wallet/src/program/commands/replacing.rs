@@ -24,8 +24,8 @@ use crate::payments::plan::{
 use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of, step_above};
 use crate::payments::selection::SelectionError;
 use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
-use crate::program::args::{FeeOptions, Paying, pasted};
 use crate::program::ids::TypedTxid;
+use crate::program::options::{FeeOptions, Paying, pasted};
 use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, Result, prompt};
 use crate::sources::{Nodes, Parents, Scope};
@@ -170,7 +170,7 @@ fn others(wallet: &Wallet, snapshot: &Snapshot, waiting: &WaitingPayment) -> Vec
 
 /// The higher fee comes from the change and from other coins. If these are not enough, and after `send … max`, only the
 /// recipient's amount is left. If the wallet has paid only itself, the fee comes from that payment first.
-pub(super) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
+pub(crate) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let txid = options.change.payment.resolve(context)?;
     let consent = options.change.paying.consent;
     let session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
@@ -305,7 +305,7 @@ fn recipients_of(waiting: &WaitingPayment, change: Option<LockHash>) -> Vec<Reci
 }
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
-pub(super) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
+pub(crate) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     let mut txid = options.payment.resolve(context)?;
 
     // The sync must not send the very payment that is being cancelled.
@@ -411,7 +411,7 @@ fn replace(mut old: Replacing<'_>) -> Result<Printed> {
     old.sign_and_send(draft)
 }
 
-pub(super) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
+pub(crate) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Printed> {
     let txid = options.payment.resolve(context)?;
     let consent = options.paying.consent;
     let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;

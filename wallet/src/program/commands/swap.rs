@@ -29,7 +29,7 @@ use crate::files::armour;
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::payments::{OnlineWallet, WalletError};
-use crate::program::local::file_or_person;
+use crate::program::person::file_or_person;
 use crate::program::{Context, Result, command_for, prompt};
 
 #[derive(Debug, Subcommand)]
@@ -135,7 +135,7 @@ const LOCK_BLOCKS: u32 = 50;
 /// Takes the place of a key until the owner has agreed. Unused keys make it harder to restore the wallet from its words.
 const NO_KEY: PublicKey = PublicKey::from_bytes([0; 32]);
 
-pub(super) fn run(context: &Context, command: &SwapCommand) -> Result<Printed> {
+pub(crate) fn run(context: &Context, command: &SwapCommand) -> Result<Printed> {
     let for_partner = |message: String| Printed::new(context, &json!({ "message": message }), message.trim_end());
     let progress = match command {
         SwapCommand::Offer(options) => return offer(context, options).map(for_partner),

@@ -32,9 +32,9 @@ use crate::payments::{
     OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, Wallet, WalletError, change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
-use crate::program::args::{Consent, Paying, gap_parser};
 use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
+use crate::program::options::{Consent, Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
 use crate::program::{Context, Result, command_for, formats};
 use crate::sources::{Nodes, NodesError, Scope, scan_chain};
@@ -85,7 +85,7 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
     }
 }
 
-pub(super) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
+pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.online()?;
     let Source { piles, there, mut reasons, holdings, lock: _other } =
         Source::open(context, options, &mut online.wallet, &mut online.nodes)?;

@@ -24,9 +24,9 @@ use crate::payments::dates::Dates;
 use crate::payments::fees::WaitingError;
 use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::UnixTime;
-use crate::program::args::pasted;
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
+use crate::program::options::pasted;
 use crate::program::outbid::{bump_command, find_outbid, how_to_pay_more};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, describe};
@@ -108,7 +108,7 @@ struct Memo {
     text: Option<String>,
 }
 
-pub(super) fn run(context: &Context, options: &TransactionArgs) -> Result<Printed> {
+pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printed> {
     let txid = options.txid.resolve(context)?;
 
     // A look first: it tells which addresses are the wallet's.

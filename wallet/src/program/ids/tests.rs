@@ -1,4 +1,5 @@
-use super::{IdError, Txid, TypedCoin, TypedTxid, shorten};
+use super::{IdError, Txid, TypedCoin, TypedTxid};
+use crate::program::table::shorten_id;
 
 fn txid(start: &str) -> Txid {
     format!("{start:7<64}").parse().unwrap()
@@ -11,10 +12,10 @@ fn find(text: &str) -> Result<Txid, IdError> {
 #[test]
 fn shortened_ids_can_be_pasted() {
     let wanted = txid("c9a6da1e");
-    for text in ["c9a6d", "C9A6D", " 0xc9a6d\r\n", "c9a6da1e...", "c9a6da…7777", &shorten(&wanted.to_string())] {
+    for text in ["c9a6d", "C9A6D", " 0xc9a6d\r\n", "c9a6da1e...", "c9a6da…7777", &shorten_id(&wanted.to_string())] {
         assert_eq!(find(text).unwrap(), wanted, "{text}");
     }
-    let coin: TypedCoin = shorten(&format!("{wanted}:12")).parse().unwrap();
+    let coin: TypedCoin = shorten_id(&format!("{wanted}:12")).parse().unwrap();
     assert_eq!(coin, TypedCoin { txid: "c9a6da1e".parse().unwrap(), index: 12 });
 }
 

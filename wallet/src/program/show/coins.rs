@@ -16,8 +16,8 @@ use super::{MAX_ROWS, Result, Shown, findable, left_out};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{OwnedCoin, saturating_sum};
 use crate::payments::{OnlineWallet, OrderHandling, SyncOptions};
-use crate::program::args::Global;
 use crate::program::flow::counted;
+use crate::program::options::Global;
 use crate::program::{self, Context, Notices, table};
 use crate::sources::{MAX_ADDRESSES, Scope};
 

@@ -13,8 +13,8 @@ use tally_rpc::client::{Auth, Client};
 use super::{Result, ShowError};
 use crate::files::network;
 use crate::policies::UnixTime;
-use crate::program::args::Global;
 use crate::program::context::{has_own_node, typed_endpoint};
+use crate::program::options::Global;
 use crate::program::{Notices, ProgramError};
 
 #[derive(Debug, Args)]

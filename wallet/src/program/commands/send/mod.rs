@@ -26,8 +26,8 @@ use crate::ledger::{Label, saturating_sum, sum};
 use crate::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
 use crate::payments::{OnlineWallet, SyncOptions};
 use crate::policies::PolicyUseError;
-use crate::program::args::{Paying, pasted};
 use crate::program::ids::{TypedCoin, resolve_coins};
+use crate::program::options::{Paying, pasted};
 use crate::program::recipients::{self, Payee};
 use crate::program::wait::WaitArgs;
 use crate::program::{Context, Result, spreadsheet};
@@ -36,7 +36,7 @@ use crate::program::{Context, Result, spreadsheet};
 ///
 /// An [order](crate::orders) is the wallet's record of one intended payment, with all transactions that were signed for
 /// it. At most one of them can confirm.
-pub(super) fn send(context: &Context, args: &Send) -> Result<Printed> {
+pub(crate) fn send(context: &Context, args: &Send) -> Result<Printed> {
     // The session locks the wallet until the broadcast is over, so that no other process selects the same coins. The
     // instruction has the recipients, amounts and options of the command line.
     let (mut session, mut instruction) = open_and_sync(context, args)?;

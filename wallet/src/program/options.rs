@@ -1,0 +1,129 @@
+//! The options that several commands share, as typed. `context` resolves the global ones once.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::Args;
+use tally_primitives::units::{Amount, AmountParseError, FeeRate};
+use tally_process::proxy::ProxyAddress;
+use tally_wire::peer_address::PeerAddress;
+
+use crate::ledger::GAP_LIMIT;
+use crate::payments::fees::parse_rate;
+use crate::payments::plan::{FeeLimit, SendAmount};
+use crate::payments::pricing::FeeChoice;
+
+#[derive(Debug, Default, Args)]
+#[command(mut_args = |option| option.help_heading("Options of every command"))]
+pub struct Global {
+    /// Wallet file, or a person of the local testnet, such as alice [default: ~/.tallystick/wallet if it exists,
+    /// else alice]
+    #[arg(short, long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
+    pub wallet: Option<PathBuf>,
+    /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
+    /// settings (FILE.toml), else this machine's]
+    #[arg(long, global = true, value_name = "URL")]
+    pub rpc: Vec<String>,
+    /// Cookie file of the node: one for all --rpc, or one for each in the same order [default: as in the wallet's
+    /// settings, else ~/.tallystick/NETWORK/.cookie]
+    #[arg(long, global = true, value_name = "FILE", conflicts_with = "rpc_user")]
+    pub cookie: Vec<PathBuf>,
+    /// User that the nodes are configured with, instead of a cookie
+    #[arg(long, global = true, value_name = "NAME")]
+    pub rpc_user: Option<String>,
+    /// File with that user's password (or set TALLY_RPC_PASSWORD)
+    #[arg(long, global = true, value_name = "FILE", requires = "rpc_user")]
+    pub rpc_password_file: Option<PathBuf>,
+    /// File with a token that the nodes' owner has made for you, instead of a cookie (or set TALLY_RPC_TOKEN)
+    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user"])]
+    pub token_file: Option<PathBuf>,
+    /// File with your certificate and its key, instead of a cookie, for nodes with https:// (or set TALLY_RPC_CERTIFICATE)
+    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["cookie", "rpc_user", "token_file"])]
+    pub certificate: Option<PathBuf>,
+    /// Light mode, which needs no node of your own: follow the chain through this peer, given as HOST:PORT,
+    /// ID@HOST:PORT, or ID alone for a node behind NAT. If repeated, the peers are compared
+    #[arg(long, global = true, value_name = "PEER", conflicts_with_all = ["rpc", "cookie", "rpc_user", "token_file", "certificate"])]
+    pub light: Vec<PeerAddress>,
+    /// Public node that helps to find the peer of --light ID, as HOST:PORT, in addition to the network's seeds; may be
+    /// repeated
+    #[arg(long, global = true, value_name = "HOST")]
+    pub seed: Vec<PeerAddress>,
+    /// Connect to the peers of light mode only through this SOCKS5 proxy, such as Tor's at 127.0.0.1:9050; keep its
+    /// user and password in the wallet's settings
+    #[arg(long, global = true, value_name = "ADDR")]
+    pub proxy: Option<ProxyAddress>,
+    /// mainnet, testnet, devnet, local (the local testnet), or a network file [default: the wallet's own; mainnet for a new one]
+    #[arg(long, global = true, value_name = "NAME|FILE")]
+    pub network: Option<String>,
+    /// Read the wallet's passphrase from the first line of a file (or set TALLY_PASSPHRASE)
+    #[arg(long, global = true, value_name = "FILE")]
+    pub passphrase_file: Option<PathBuf>,
+    /// For programs that poll the wallet: keep one-time warnings for the next command without this option
+    #[arg(long, global = true)]
+    pub background: bool,
+    /// Print JSON, with all amounts in notches
+    #[arg(long, global = true)]
+    pub json: bool,
+}
+
+/// What every command that pays takes.
+#[derive(Debug, Args)]
+pub struct Paying {
+    #[command(flatten)]
+    pub fee: FeeOptions,
+    #[command(flatten)]
+    pub consent: Consent,
+}
+
+#[derive(Debug, Args)]
+pub struct FeeOptions {
+    /// Fee rate in notches per byte [default: by --confirm-within]
+    #[arg(long, value_name = "NOTCH_PER_BYTE", value_parser = parse_rate, conflicts_with = "confirm_within")]
+    pub fee_rate: Option<FeeRate>,
+    /// Use the node's estimate for a confirmation within N blocks [default: 6; for bump, speed-up and cancel 1]
+    #[arg(long, value_name = "BLOCKS", value_parser = clap::value_parser!(u32).range(1..=1008))]
+    pub confirm_within: Option<u32>,
+    /// Maximum fee, whatever the rate and the amount [default: 0.1, at most 1,000 notches per byte, and no more than is sent]
+    #[arg(long, value_name = "AMOUNT")]
+    pub max_fee: Option<Amount>,
+}
+
+impl FeeOptions {
+    pub fn choice(&self, default_blocks: u32) -> FeeChoice {
+        match self.fee_rate {
+            Some(rate) => FeeChoice::Rate(rate),
+            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
+        }
+    }
+
+    pub fn limit(&self) -> FeeLimit {
+        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Consent {
+    /// Show the transaction, but send nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Do not ask before sending
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
+pub(super) fn parse_send_amount(text: &str) -> Result<SendAmount, String> {
+    if text.trim().eq_ignore_ascii_case("max") {
+        return Ok(SendAmount::Max);
+    }
+    text.parse().map(SendAmount::Exactly).map_err(|error: AmountParseError| error.to_string())
+}
+
+/// Up to what a node answers within seconds.
+pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
+    clap::value_parser!(u32).range(i64::from(GAP_LIMIT)..=100_000)
+}
+
+/// Reads an argument that people paste, often with white space around it.
+pub(super) fn pasted<T: FromStr>(text: &str) -> Result<T, T::Err> {
+    text.trim().parse()
+}
