@@ -271,9 +271,8 @@ pub enum WalletError {
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
-    /// A cancellation has no next command, because `retry` refuses its order.
     #[error("{source}")]
-    Unanswered { source: Box<NodesError>, next_command: Option<String> },
+    Unanswered { source: Box<NodesError>, next_step: NextStep },
     #[error(transparent)]
     Keys(#[from] KeysError),
     #[error(transparent)]
@@ -294,13 +293,25 @@ pub enum WalletError {
     NoSuchCoin { coin: OutPoint },
 }
 
+/// What finishes an attempt that has got no answer.
+#[derive(Debug)]
+pub enum NextStep {
+    Retry(OrderRef),
+    ContinueContract {
+        command: String,
+    },
+    /// Any sync does that. `retry` refuses a cancelled order.
+    ResendCancellation,
+}
+
 impl WalletError {
     pub fn unanswered(order: &Order, source: NodesError) -> WalletError {
-        let next_command = order.contract().map_or_else(|| format!("retry {}", order.reference()), str::to_owned);
-        WalletError::Unanswered {
-            source: Box::new(source),
-            next_command: (!order.is_cancelled()).then_some(next_command),
-        }
+        let next_step = match order.contract() {
+            _ if order.is_cancelled() => NextStep::ResendCancellation,
+            Some(command) => NextStep::ContinueContract { command: command.to_owned() },
+            None => NextStep::Retry(order.reference()),
+        };
+        WalletError::Unanswered { source: Box::new(source), next_step }
     }
 
     /// Why no coins could be selected, if that is the failure.

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 
-use super::for_wallet;
+use super::advice::{AdvisedCommand, ShownTxid, advice_text, for_wallet};
 use super::notices::{Notices, Progress, draw_progress};
 use crate::events::{
-    Absence, Advice, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
+    Absence, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
     ProgressEvent, SourceEvent, WalletEvent,
 };
 use crate::ledger::GAP_LIMIT;
@@ -128,7 +128,8 @@ impl EventPrinter {
                 };
                 let future = if may_confirm { "it may still confirm" } else { "it cannot confirm" };
                 let advice = advice_text(advice, wallet);
-                format!("{missing}, and {future}. {advice}. To stop it, run `{wallet} cancel {txid}`")
+                let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(txid)).line(wallet);
+                format!("{missing}, and {future}. {advice}. To stop it, run `{cancel}`")
             }
         };
         self.notices.warning(format_args!("your payment {txid} {what}{result}"));
@@ -157,7 +158,10 @@ impl EventPrinter {
             Obstacle::Refused { can_sign: false } => {
                 refused("the wallet that has the recovery phrase can take it back")
             }
-            Obstacle::Refused { can_sign: true } => refused(&format!("`{} cancel {txid}` takes it back", self.command)),
+            Obstacle::Refused { can_sign: true } => {
+                let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(txid)).line(&self.command);
+                refused(&format!("`{cancel}` takes it back"))
+            }
         }
     }
 
@@ -283,26 +287,6 @@ fn difference_text(difference: Difference) -> String {
         Difference::Same => ", which pays the same".to_owned(),
         Difference::More(more) => format!(", which pays {more} TALLY more to others"),
         Difference::Less(less) => format!(", which pays {less} TALLY less to its recipients"),
-    }
-}
-
-/// `wallet` is how a command for the wallet begins.
-pub(super) fn advice_text(advice: Advice, wallet: &str) -> String {
-    match advice {
-        Advice::Retry { order } => format!("To pay, run `{wallet} retry {order}`, and never pay in another way"),
-        Advice::CheckSubstitute { order, txid } => format!(
-            "Your transaction {txid} pays one of its recipients. If that has paid order {}, end it with \
-             `{wallet} abandon {order}`; if not, run `{wallet} retry {order} --anyway`",
-            order.id()
-        ),
-        Advice::AskAnotherNode { order, spot } => format!(
-            "The wallet cannot tell whether you have paid it in another way, because {spot}. Ask a node that has \
-             all blocks; if you are sure that it is unpaid, run `{wallet} retry {order} --anyway`"
-        ),
-        // A contract's state file names its wallet.
-        Advice::ContinueContract { command } => {
-            format!("It funds a contract: `wallet {command}` decides how that goes on")
-        }
     }
 }
 

@@ -4,11 +4,11 @@ use std::iter;
 use std::time::{Duration, Instant};
 
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
 
+use super::advice::ShownTxid;
 use super::event_printer::held_back_text;
 use super::{Context, Notices};
 use crate::payments::Wallet;
@@ -58,7 +58,7 @@ impl FeeAdvice {
             let reason = format!(
                 "Waiting: {BLOCKS_MISSED} blocks have left it out, perhaps for its fee. Light mode has no estimate."
             );
-            self.explain(txid, &reason, Some(&format!("{remedy} --fee-rate RATE")));
+            self.explain(txid, &reason, Some(remedy));
         }
     }
 
@@ -85,16 +85,16 @@ pub(super) fn how_to_pay_more(remedy: &str) -> String {
     format!("To pay more: `{remedy}`")
 }
 
-/// The `bump` that speeds up a transaction of the wallet. Its replacement would drop later payments that spend its
-/// change. So this names the last of those, whose fee pays for its ancestors too.
-pub(super) fn bump_command(context: &Context, wallet: &Wallet, txid: Txid) -> String {
+/// What to `bump` to speed up a transaction of the wallet. Its own replacement would drop later payments that spend its
+/// change. So this is the last of those, whose fee pays for its ancestors too.
+pub(super) fn transaction_to_bump(wallet: &Wallet, txid: Txid) -> ShownTxid {
     let child_of = |parent: &Txid| {
         let mut sent = wallet.book.attempts().map(|attempt| attempt.txid).filter(|txid| wallet.view.has(txid));
         sent.find(|child| wallet.book.graph().inputs(child).any(|coin| coin.txid == *parent))
     };
 
     let last = iter::successors(Some(txid), child_of).last().unwrap_or(txid);
-    format!("{} bump {}", context.command(), ShortId::TYPED.of(last))
+    ShownTxid::Short(last)
 }
 
 /// Warns before a payment is signed.

@@ -1,13 +1,14 @@
 use rustix::process::{Resource, getrlimit};
 use tally_primitives::hash::Txid;
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, FeeRate};
 use tally_process::system::forbid_core_dumps;
 
 use super::ProgramError;
-use super::{for_wallet, with_typed_options};
+use super::{for_wallet, takes_option, with_typed_options};
 use crate::files::wallet_file::FileError;
-use crate::orders::OrderError;
+use crate::orders::{OrderError, OrderId, Status};
 use crate::payments::WalletError;
+use crate::payments::fees::WaitingError;
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
 
@@ -57,7 +58,7 @@ fn missing_funds_hint_at_frozen_coins() {
 fn hints_name_only_options_of_their_command() {
     let hint = |error: &ProgramError, line: &str| {
         let words: Vec<_> = line.split(' ').map(Into::into).collect();
-        error.hint_for_line(&words).unwrap()
+        error.hint_for_command(|name| takes_option(&words, name)).unwrap()
     };
 
     let paid = OrderError::PaidOtherwise { txid: Txid::ZERO }.into();
@@ -70,4 +71,37 @@ fn hints_name_only_options_of_their_command() {
 
     let missing = FileError::Missing { path: "w".into() }.into();
     assert!(hint(&missing, "wallet swap next state").contains("--wallet FILE"));
+}
+
+#[test]
+fn hints_list_each_option_that_they_name() {
+    let txid = Txid::ZERO;
+    let order = OrderId(7);
+    let purpose = || "rent".parse().unwrap();
+    let ended = |status| OrderError::Ended { purpose: purpose(), txid, status }.into();
+    let ambiguous = OrderError::Ambiguous { order, status: Status::Pending };
+
+    let cases: [(&str, WalletError); 12] = [
+        ("purpose", ended(Status::Cancelled)),
+        ("purpose", ended(Status::Cancelling)),
+        ("purpose", ended(Status::Failed)),
+        ("purpose", OrderError::Different { purpose: purpose(), txid, status: Status::Paid }.into()),
+        ("purpose", FileError::ReceiptsMissing { path: "w.receipts".into() }.into()),
+        ("purpose", OrderError::PaidOtherwise { txid }.into()),
+        ("again", OrderError::PaidOtherwise { txid }.into()),
+        ("again", WalletError::Undecided { source: ambiguous, order: order.into() }),
+        ("again", WalletError::StillCancelling { source: OrderError::MayConfirm { order, txid }, order }),
+        ("fee-rate", OrderError::Taken { txid }.into()),
+        ("fee-rate", WaitingError::TooLow { wanted: FeeRate::ZERO, least: FeeRate::ZERO }.into()),
+        ("max-fee", PaymentError::AbsurdRate { rate: FeeRate::ZERO }.into()),
+    ];
+
+    let send = ["wallet", "send", "bob", "1"].map(Into::into);
+    for (option, error) in cases {
+        let error = ProgramError::from(error);
+        let names_it = |hint: Option<String>| hint.is_some_and(|hint| hint.contains(&format!("--{option}")));
+
+        assert!(names_it(error.hint_for_command(|name| takes_option(&send, name))), "{error}");
+        assert!(!names_it(error.hint_for_command(|name| name != option)), "{error}");
+    }
 }

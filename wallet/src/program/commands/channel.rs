@@ -25,6 +25,7 @@ use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{ABSURD_RATE, PaymentError};
 use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::blocks_until;
+use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
 
@@ -520,9 +521,8 @@ impl ShownChannel {
             false => format!("{lost} TALLY that were paid are lost, unless a block has your last transaction instead."),
         }));
         lines.extend(self.txid.filter(|_| *state == "missing").map(|txid| {
-            format!(
-                "If the coin comes back, this wallet sends the transaction again. To drop it for good:\n  {command} cancel {txid}"
-            )
+            let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(txid)).line(command);
+            format!("If the coin comes back, this wallet sends the transaction again. To drop it for good:\n  {cancel}")
         }));
         if let Some(Slow { fee_rate, wanted, remedy }) = &self.slow {
             let what = match remedy {

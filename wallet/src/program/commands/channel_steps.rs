@@ -20,6 +20,7 @@ use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::OnlineWallet;
 use crate::policies::blocks_until;
+use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::outbid::find_outbid;
 use crate::program::{Context, ProgramError, Result, command_for};
 use crate::sources::NodesError;
@@ -54,9 +55,8 @@ impl<'a> Channel<'a> {
         match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
             Err(ProgramError::Contract(ContractError::TooShort { .. })) => {
                 self.context.notices.warning(format_args!(
-                    "the node lacks the channel's first transaction, and it is too late to send it again. `{} cancel {}` frees its coins",
-                    self.wallet.command,
-                    funding.txid()
+                    "the node lacks the channel's first transaction, and it is too late to send it again. `{}` frees its coins",
+                    AdvisedCommand::Cancel(ShownTxid::Whole(funding.txid())).line(&self.wallet.command)
                 ));
                 return Ok(());
             }
@@ -154,7 +154,7 @@ impl<'a> Channel<'a> {
         // Only the receiver can spend an unconfirmed output of it. If a child has done so, the next one spends from that.
         let child = waiting.and_then(|entry| entry.spentby.first().copied());
         let command = command_for(&online.wallet.file.path);
-        let remedy = child.or(last).map(|txid| format!("{command} speed-up {txid}"));
+        let remedy = child.or(last).map(|txid| AdvisedCommand::SpeedUp(ShownTxid::Whole(txid)).line(&command));
         Ok((fee_rate < wanted).then_some(Slow { fee_rate, wanted, remedy }))
     }
 

@@ -15,7 +15,8 @@ use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
-use crate::program::outbid::{FeeAdvice, bump_command, find_outbid};
+use crate::program::advice::{AdvisedCommand, for_wallet};
+use crate::program::outbid::{FeeAdvice, find_outbid, transaction_to_bump};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -112,10 +113,16 @@ fn follow(
         let progress = look(context, online, order, txid)?;
 
         if let Progress::Unconfirmed(txid) = progress {
-            let remedy = bump_command(context, &online.wallet, txid);
+            let to_bump = transaction_to_bump(&online.wallet, txid);
             match online.nodes.light_client().and_then(|client| client.height()) {
-                Some(tip) => advice.check_without_mempool(txid, &remedy, tip),
-                None => advice.check(txid, Some(&remedy), || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
+                Some(tip) => {
+                    let remedy = AdvisedCommand::BumpWithRate(to_bump).line(&context.command());
+                    advice.check_without_mempool(txid, &remedy, tip);
+                }
+                None => {
+                    let remedy = AdvisedCommand::Bump(to_bump).line(&context.command());
+                    advice.check(txid, Some(&remedy), || online.nodes.ask(|node| find_outbid(node, txid)).ok()?);
+                }
             }
         }
         Ok(progress)
@@ -131,8 +138,9 @@ fn report_interruption(
     early: Arc<EarlyReport>,
 ) -> Arc<Mutex<Option<Waiter>>> {
     let json = context.json.then(|| to_json(report));
-    let message = ProgramError::Wait { order, source: WaitError::Interrupted }.to_string();
-    let hint = format!("do not pay again: `{} retry {order} --wait` waits again", context.command());
+    let error = ProgramError::Wait { order, source: WaitError::Interrupted };
+    let message = error.to_string();
+    let hint = error.hint().map(|hint| for_wallet(&hint, &context.command()));
     let waiter = Arc::new(Mutex::new(waiter));
 
     let shared = Arc::clone(&waiter);
@@ -144,7 +152,7 @@ fn report_interruption(
             early.print(json);
         }
         early.store_interruption();
-        lines::failure(&message, Some(&hint));
+        lines::failure(&message, hint.as_deref());
         process::exit(Code::NotConfirmed as i32);
     });
     if let Err(error) = caught {

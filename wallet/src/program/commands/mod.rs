@@ -35,11 +35,11 @@ use std::io::{self, IsTerminal};
 
 use serde::Serialize;
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_process::tally::commands_in;
 use tally_process::wrap;
 
+use super::advice::{AdvisedCommand, ShownTxid};
 use super::context::{Context, command_for};
 use super::{Notices, ProgramError, Result};
 use crate::files::replace::FileLock;
@@ -138,8 +138,8 @@ impl Printed {
 
         let mut text = self.terminal_text.as_ref().unwrap_or(&self.text).clone();
         if let Some(txid) = self.unconfirmed {
-            let id = ShortId::TYPED.of(txid);
-            let advice = format!("\nTo see its confirmation: `{command} transaction {id}`");
+            let show = AdvisedCommand::Transaction(ShownTxid::Short(txid)).line(command);
+            let advice = format!("\nTo see its confirmation: `{show}`");
             text.push_str(&commands_in(&advice));
         }
         Cow::Owned(wrap::for_stdout(&text).into_owned())

@@ -14,7 +14,7 @@ use crate::ledger::{Label, saturating_sum};
 use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
 use crate::payments::{OrderHandling, SyncOptions, Wallet, few};
 use crate::policies::UnixTime;
-use crate::program::event_printer::advice_text;
+use crate::program::advice::advice_text;
 use crate::program::formats::{render, text_or};
 use crate::program::options::pasted;
 use crate::program::{Context, Result, prompt};

@@ -20,7 +20,7 @@ use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
 use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, Wallet, WalletError};
 use crate::policies::UnixTime;
-use crate::program::event_printer::advice_text;
+use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
 use crate::program::options::Consent;
 use crate::program::{Context, Notices, Result, prompt};

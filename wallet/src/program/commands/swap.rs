@@ -29,6 +29,7 @@ use crate::files::armour;
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::payments::{OnlineWallet, WalletError};
+use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::person::file_or_person;
 use crate::program::{Context, Result, command_for, prompt};
 
@@ -365,9 +366,8 @@ impl SwapProgress {
         };
         let message = format!(
             "Wait for a block with the last transaction.\n{problem}`wallet swap next` raises its fee when necessary. To speed it up \
-             now:\n  {} speed-up {}",
-            command_for(&online.wallet.file.path),
-            last.txid()
+             now:\n  {}",
+            AdvisedCommand::SpeedUp(ShownTxid::Whole(last.txid())).line(&command_for(&online.wallet.file.path))
         );
         SwapProgress::new("waiting_for_confirmation", Some(last), message)
     }
@@ -390,9 +390,10 @@ impl Swap<'_> {
 
     /// This side's payment is not on its way.
     fn missing(&mut self, why: &str) -> Result<String, ContractError> {
-        let txid = self.file.state.funding.as_ref().map(|funding| funding.txid().to_string()).unwrap_or_default();
-        let command = self.command()?;
-        Ok(format!("{why}: look again.\nOr cancel it. When that is done, the swap is over:\n  {command} cancel {txid}"))
+        let Some(funding) = &self.file.state.funding else { return Ok(format!("{why}: look again.")) };
+
+        let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(funding.txid())).line(&self.command()?);
+        Ok(format!("{why}: look again.\nOr cancel it. When that is done, the swap is over:\n  {cancel}"))
     }
 
     pub fn wait(&mut self, waiting: SwapWait, give: &Chain, get: &Chain) -> Result<SwapProgress> {

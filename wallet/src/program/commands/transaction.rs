@@ -7,7 +7,6 @@ use tally_primitives::address::Address;
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 use tally_primitives::names::Name;
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::OutPoint;
@@ -24,10 +23,11 @@ use crate::payments::dates::Dates;
 use crate::payments::fees::WaitingError;
 use crate::payments::{OnlineWallet, Wallet};
 use crate::policies::UnixTime;
+use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
 use crate::program::options::pasted;
-use crate::program::outbid::{bump_command, find_outbid, how_to_pay_more};
+use crate::program::outbid::{find_outbid, how_to_pay_more, transaction_to_bump};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, describe};
 
@@ -168,7 +168,8 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    Ok(Printed::new(context, &shown, shown.text(shown.remedy(context, &wallet, &snapshot))))
+    let remedy = shown.remedy(&wallet, &snapshot).map(|remedy| remedy.line(&context.command()));
+    Ok(Printed::new(context, &shown, shown.text(remedy)))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -309,15 +310,15 @@ impl ShownTransaction {
     }
 
     /// How this wallet can pay more. A recipient who has added a child already must raise the fee of that child.
-    fn remedy(&self, context: &Context, wallet: &Wallet, snapshot: &Snapshot) -> Option<String> {
+    fn remedy(&self, wallet: &Wallet, snapshot: &Snapshot) -> Option<AdvisedCommand> {
         if self.is_paid_by_us() {
-            return Some(bump_command(context, wallet, self.txid));
+            return Some(AdvisedCommand::Bump(transaction_to_bump(wallet, self.txid)));
         }
 
         let received = snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
         Some(match received.map(|coin| coin.spent_by).min()? {
-            None => format!("{} speed-up {}", context.command(), ShortId::TYPED.of(self.txid)),
-            Some(child) => bump_command(context, wallet, child),
+            None => AdvisedCommand::SpeedUp(ShownTxid::Short(self.txid)),
+            Some(child) => AdvisedCommand::Bump(transaction_to_bump(wallet, child)),
         })
     }
 
