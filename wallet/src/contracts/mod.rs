@@ -22,12 +22,12 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use crate::events::WalletEvent;
 use crate::files::armour::ArmourError;
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, CoinStatus, Snapshot, spends, spends_any};
-use crate::orders::{Answer, Attempt, Fate};
+use crate::ledger::{ChangeSet, CoinStatus, spends, spends_any};
+use crate::orders::{Answer, Attempt, Command, Fate};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
-use crate::payments::{OnlineWallet, Result, SyncOptions, Wallet};
+use crate::payments::{OnlineWallet, Result, SyncOptions, SyncedState, history};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 
 pub use taking::{Deadline, Rival, Stake, Taking};
@@ -84,16 +84,17 @@ impl OnlineWallet {
     }
 
     /// Finds out why this side's payment is not in a contract. `funding` is the payment as the state file remembers it. If it remembers none, another
-    /// copy of the file may have paid: the wallet knows, and its payment is adopted.
+    /// copy of the file may have paid: the wallet knows, and its payment is adopted. Returns the result of its sync.
     pub fn find_setback(
         &mut self,
         view: &mut ContractView,
         funding: &mut Option<Transaction>,
         amount: Amount,
         options: SyncOptions,
-    ) -> Result<()> {
-        self.sync(options)?;
-        let book = &self.wallet.book;
+    ) -> Result<SyncedState> {
+        let mut synced = self.sync(options)?;
+
+        let book = synced.book();
         if funding.is_none() {
             let pays = |paid: &&Transaction| {
                 paid.outputs.iter().any(|output| output.lock == view.lock && output.value >= amount)
@@ -103,34 +104,45 @@ impl OnlineWallet {
             let is_gone = |(attempt, _): &(&Attempt, _)| !attempt.is_expected();
             *funding = found.min_by_key(is_gone).map(|(_, paid)| paid.clone());
         }
+
         view.setback = match funding {
-            Some(funding) => self.setback_of(funding, options)?,
+            Some(funding) => self.setback_of(&mut synced, funding, options)?,
             // The wallet has forgotten the payment, because something else is final in its place.
-            None => (!self.wallet.paid_before(&[view.lock]).is_empty()).then_some(Setback::Cancelled),
+            None => {
+                (!history::paid_before(&self.wallet, &synced, &[view.lock]).is_empty()).then_some(Setback::Cancelled)
+            }
         };
-        Ok(())
+        Ok(synced)
     }
 
-    fn setback_of(&mut self, funding: &Transaction, options: SyncOptions) -> Result<Option<Setback>> {
+    fn setback_of(
+        &mut self,
+        synced: &mut SyncedState,
+        funding: &Transaction,
+        options: SyncOptions,
+    ) -> Result<Option<Setback>> {
         let txid = funding.txid();
-        if self.wallet.book.order_with(&txid).is_none() {
+        if synced.book().order_with(&txid).is_none() {
             if self.wallet.file.state().ended.get(&txid).is_some_and(|ended| !ended.is_reorganised) {
                 return Ok(Some(Setback::Cancelled));
             }
+
             // A restored wallet learns the payment from the state file. The contract decides whether it is sent.
-            let (lock, _) = self.lock_and_sync(options)?;
-            self.wallet.import(funding, Answer::Refused)?;
-            self.wallet.store(&lock, &ChangeSet::default())?;
-            self.sync(options)?;
+            let (lock, mut locked) = self.lock_and_sync(options)?;
+            locked.import(&self.wallet, funding, Answer::Refused)?;
+            locked.store(&mut self.wallet, &lock, &ChangeSet::default())?;
+            *synced = self.sync(options)?;
         }
-        let Wallet { book, view, .. } = &self.wallet;
-        let order = book.order_with(&txid);
-        let is_over = order.is_none_or(|order| order.is_cancelled() || book.review(view).status(order).is_finished());
-        Ok(match book.review(view).fate(txid) {
+
+        let view = synced.view();
+        let review = synced.review();
+        let order = synced.book().order_with(&txid);
+        let is_over = order.is_none_or(|order| order.is_cancelled() || review.status(order).is_finished());
+        Ok(match review.fate(txid) {
             Fate::There(_) | Fate::Unsent => None,
             Fate::Blocked { by: Some(by) } if view.is_confirmed(&by) => Some(Setback::Cancelled),
             // A version with a higher fee waits for the contract.
-            Fate::Blocked { by: Some(by) } if !view.has(&by) && self.wallet.planned_version(&txid).is_some() => None,
+            Fate::Blocked { by: Some(by) } if !view.has(&by) && synced.planned_version(&txid).is_some() => None,
             Fate::Blocked { by: Some(by) } => Some(Setback::Cancelling(by)),
             Fate::Blocked { by: None } | Fate::Held if is_over => Some(Setback::Cancelled),
             Fate::Blocked { by: None } => Some(Setback::Lost),
@@ -142,13 +154,14 @@ impl OnlineWallet {
     /// payment takes the same coins.
     ///
     /// The payment always spends the largest coin. So if copies of a state file pay at the same moment on two machines, both spend this coin (a double
-    /// spend), and only one of the payments can ever be confirmed. For this, the snapshot must be older than the look that found the contract unpaid.
-    pub fn fund(&mut self, snapshot: &Snapshot, to: LockHash, amount: Amount) -> Result<Transaction> {
+    /// spend), and only one of the payments can ever be confirmed. For this, the sync must be older than the look that found the contract unpaid.
+    pub fn fund(&mut self, synced: &SyncedState, to: LockHash, amount: Amount) -> Result<Transaction> {
+        let snapshot = &synced.snapshot;
         let mut coins = self.wallet.spendable(snapshot);
         coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
 
         let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?;
-        pricing.exclude_strangers(&self.wallet, snapshot);
+        pricing.exclude_strangers(synced);
 
         let request = Request {
             recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
@@ -163,6 +176,22 @@ impl OnlineWallet {
             self.wallet.events.emit(WalletEvent::FundingHeldBack(held_back));
         }
         Ok(priced.payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
+    }
+
+    /// Sends the funding of a swap or channel. `contract` is the command that continues it.
+    pub fn send_funding(
+        &mut self,
+        lock: &FileLock,
+        funding: &Transaction,
+        contract: String,
+        options: SyncOptions,
+    ) -> Result<()> {
+        let mut synced = self.wallet.sync_locked(lock, &mut self.nodes, options)?;
+        let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
+
+        let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
+        let outgoing = synced.prepare_finished(self, command, funding)?;
+        synced.send_out(self, lock, outgoing)
     }
 
     /// Remembers a contract in the wallet: the balance then shows its coins, and they can be reached without the state file.

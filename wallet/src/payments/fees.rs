@@ -4,9 +4,9 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 
-use super::plan::{PaymentError, ToBeat};
+use super::plan::ToBeat;
 use super::pricing::Pricing;
-use super::{OnlineWallet, Result, Wallet};
+use super::{OnlineWallet, Result, SyncedState, WaitingError, Wallet};
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum};
 use crate::orders::{Fate, Order, OrderError};
 use crate::sources::light::LightError;
@@ -44,44 +44,6 @@ pub fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
     Ok(FeeRate::from_notches_per_kilobyte(rate))
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum WaitingError {
-    #[error("neither the node nor this wallet knows a transaction {txid}")]
-    Unknown { txid: Txid },
-    #[error("{txid} is gone: {}", by.map_or_else(|| "a coin that it spends does not exist now".to_owned(), |by| format!("{by} replaced it")))]
-    Ended { txid: Txid, by: Option<Txid> },
-    #[error("{txid} is confirmed: it can no longer be changed")]
-    Confirmed { txid: Txid },
-    #[error("{txid} spends coins that are not this wallet's: only the payer can replace it")]
-    NotOurs { txid: Txid },
-    #[error(
-        "this transaction would replace {}, whose recipients would never be paid. To do that anyway, add --replace",
-        list(payments)
-    )]
-    Replaces { payments: Vec<Txid> },
-    #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
-    NothingForUs { txid: Txid },
-    #[error("the output of {txid} is already spent by {by}")]
-    SpentBy { txid: Txid, by: Txid },
-    #[error("the output of {txid} is already spent by {by}, which no node accepts now")]
-    SpentByUnsent { txid: Txid, by: Txid },
-    #[error("the node lacks {txid}, and the wallet does not send it, because it is unsigned or withdrawn")]
-    NotSendable { txid: Txid },
-    #[error("{txid} already pays {rate}, with its unconfirmed ancestors: {wanted} would not speed it up")]
-    FastEnough { txid: Txid, rate: FeeRate, wanted: FeeRate },
-    /// Change and other coins are not enough for a higher fee. The recipient's amount would be: see `--from-payment`.
-    #[error(transparent)]
-    NotEnough(PaymentError),
-    #[error("the fee of {txid} is unknown, because light mode cannot see the coins that others have spent in it")]
-    UnknownFee { txid: Txid },
-    #[error("no node accepts a replacement at {wanted}; it must pay {least}")]
-    TooLow { wanted: FeeRate, least: FeeRate },
-}
-
-pub fn list(payments: &[Txid]) -> String {
-    payments.iter().map(Txid::to_string).collect::<Vec<_>>().join(" and ")
-}
-
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
 pub struct WaitingPayment {
@@ -93,24 +55,25 @@ pub struct WaitingPayment {
 
 impl WaitingPayment {
     /// Looks for the payment among the orders, then at the node or among the findings of light mode.
-    pub fn find(txid: Txid, online: &mut OnlineWallet) -> Result<WaitingPayment> {
+    pub fn find(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Result<WaitingPayment> {
         let OnlineWallet { wallet, nodes } = online;
-        let order = wallet.book.order_with(&txid);
-        if let Some((order, transaction)) = order.zip(wallet.book.graph().get(&txid)) {
-            return match wallet.review().fate(txid) {
-                _ if wallet.view.is_confirmed(&txid) => Err(WaitingError::Confirmed { txid }.into()),
+        let order = synced.book().order_with(&txid);
+        if let Some((order, transaction)) = order.zip(synced.book().graph().get(&txid)) {
+            return match synced.review().fate(txid) {
+                _ if synced.view().is_confirmed(&txid) => Err(WaitingError::Confirmed { txid }.into()),
                 Fate::Blocked { by } => Err(WaitingError::Ended { txid, by }.into()),
                 _ => {
                     // In its place the node may have an earlier attempt, or one of another order whose cancellation
                     // has not arrived.
-                    let graph = wallet.book.graph();
-                    let cancelled = wallet.book.orders().iter().filter(|other| other.is_cancelled());
+                    let graph = synced.book().graph();
+                    let cancelled = synced.book().orders().iter().filter(|other| other.is_cancelled());
                     let rivals = cancelled
                         .flat_map(Order::attempts)
                         .filter(|attempt| graph.inputs(&attempt.txid).any(|coin| spends(transaction, coin)));
                     let there =
-                        order.attempts().iter().rev().chain(rivals).find(|attempt| wallet.view.has(&attempt.txid));
-                    let there = if wallet.view.has(&txid) { txid } else { there.map_or(txid, |attempt| attempt.txid) };
+                        order.attempts().iter().rev().chain(rivals).find(|attempt| synced.view().has(&attempt.txid));
+                    let there =
+                        if synced.view().has(&txid) { txid } else { there.map_or(txid, |attempt| attempt.txid) };
                     Ok(WaitingPayment { txid, transaction: transaction.clone(), relatives: nodes.relatives(&there)? })
                 }
             };
@@ -146,15 +109,9 @@ impl WaitingPayment {
 
     /// Prepares `pricing` for a child of the payment, and returns the rate by which miners rank the payment. If the node
     /// lacks it, the wallet must be able to send it in a package with its child.
-    pub fn prepare_child(
-        &self,
-        pricing: &mut Pricing,
-        online: &mut OnlineWallet,
-        snapshot: &Snapshot,
-    ) -> Result<FeeRate> {
-        let OnlineWallet { wallet, nodes } = online;
+    pub fn prepare_child(&self, pricing: &mut Pricing, synced: &SyncedState, nodes: &mut Nodes) -> Result<FeeRate> {
         let txid = self.txid;
-        let Some(order) = wallet.book.order_with(&txid).filter(|_| !wallet.view.has(&txid)) else {
+        let Some(order) = synced.book().order_with(&txid).filter(|_| !synced.view().has(&txid)) else {
             let relatives = self.relatives.ok_or(WaitingError::Unknown { txid })?;
             if nodes.light_client().is_some() {
                 pricing.assume(txid, relatives.above.ok_or(WaitingError::UnknownFee { txid })?, Vec::new());
@@ -171,7 +128,7 @@ impl WaitingPayment {
             return Err(NodesError::from(LightError::NeedsNode).into());
         }
 
-        let fee = self.own_coins(snapshot).map_or(attempt.fee, |coins| self.fee(&coins));
+        let fee = self.own_coins(&synced.snapshot).map_or(attempt.fee, |coins| self.fee(&coins));
         let size = self.transaction.encoded_size();
         let parents = self.transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
         pricing.assume(txid, Parents { size, fee }, parents);
@@ -182,7 +139,7 @@ impl WaitingPayment {
     pub fn best_output(&self, wallet: &Wallet, snapshot: &Snapshot) -> Result<OwnedCoin, WaitingError> {
         let own_coin = |(index, &Output { value, lock })| {
             let outpoint = OutPoint { txid: self.txid, index };
-            let path = wallet.addresses.path_of(&lock)?;
+            let path = wallet.chain.addresses.path_of(&lock)?;
             let in_mempool =
                 snapshot.coins.iter().find(|coin| coin.outpoint == outpoint).and_then(|coin| coin.spent_by);
             let spent_by = in_mempool.or_else(|| snapshot.promised.get(&outpoint).copied());

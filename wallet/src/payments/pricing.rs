@@ -11,9 +11,9 @@ use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::mempool::{MempoolEntry, SizeStep};
 
 use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
-use super::{Result, Wallet, WalletError};
+use super::{Result, SyncedState, WalletError};
 use crate::events::HeldBack;
-use crate::ledger::{OwnedCoin, Snapshot, saturating_sum};
+use crate::ledger::{OwnedCoin, saturating_sum};
 use crate::sources::{Nodes, unless_refused};
 
 /// The usual number of blocks within which a payment should confirm.
@@ -131,10 +131,10 @@ impl Pricing {
     }
 
     /// For a fee that nobody looks at. A stranger could make the wallet pay for a huge transaction.
-    pub fn exclude_strangers(&mut self, wallet: &Wallet, snapshot: &Snapshot) {
+    pub fn exclude_strangers(&mut self, synced: &SyncedState) {
         if let PaysFor::All = self.pays_for {
-            let own = snapshot.waiting.iter().filter(|record| record.is_ours()).map(|record| record.txid);
-            self.pays_for = PaysFor::Only(own.chain(wallet.book.attempts().map(|attempt| attempt.txid)).collect());
+            let own = synced.snapshot.waiting.iter().filter(|record| record.is_ours()).map(|record| record.txid);
+            self.pays_for = PaysFor::Only(own.chain(synced.book().attempts().map(|attempt| attempt.txid)).collect());
         }
     }
 

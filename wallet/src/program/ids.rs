@@ -110,13 +110,13 @@ fn candidates<'a>(context: &Context, typed: impl IntoIterator<Item = &'a TypedTx
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
     let options =
         SyncOptions { orders: OrderHandling::Observe, is_background: true, ..SyncOptions::new(Scope::History) };
-    let snapshot = wallet.sync(&mut nodes, options)?;
+    let synced = wallet.sync(&mut nodes, options)?;
 
-    let mut known: BTreeSet<Txid> = snapshot.history.iter().map(|entry| entry.txid).collect();
-    known.extend(snapshot.coins.iter().map(|coin| coin.outpoint.txid));
+    let mut known: BTreeSet<Txid> = synced.snapshot.history.iter().map(|entry| entry.txid).collect();
+    known.extend(synced.snapshot.coins.iter().map(|coin| coin.outpoint.txid));
     known.extend(wallet.file.state().frozen.iter().map(|coin| coin.txid));
-    known.extend(wallet.book.attempts().map(|attempt| attempt.txid));
-    known.extend(wallet.book.receipts().iter().map(|receipt| receipt.txid));
+    known.extend(synced.book().attempts().map(|attempt| attempt.txid));
+    known.extend(synced.book().receipts().iter().map(|receipt| receipt.txid));
 
     let policies = Vec::from_iter(wallet.policies().map(|known| wallet.address_to(known.policy.hash())));
     if !policies.is_empty() && nodes.light_client().is_none() {

@@ -11,7 +11,7 @@ use tally_rpc::outbid::Outbid;
 use super::advice::ShownTxid;
 use super::event_printer::held_back_text;
 use super::{Context, Notices};
-use crate::payments::Wallet;
+use crate::payments::SyncedState;
 use crate::payments::pricing::PricedPayment;
 use crate::sources::Nodes;
 
@@ -87,10 +87,10 @@ pub(super) fn how_to_pay_more(remedy: &str) -> String {
 
 /// What to `bump` to speed up a transaction of the wallet. Its own replacement would drop later payments that spend its
 /// change. So this is the last of those, whose fee pays for its ancestors too.
-pub(super) fn transaction_to_bump(wallet: &Wallet, txid: Txid) -> ShownTxid {
+pub(super) fn transaction_to_bump(synced: &SyncedState, txid: Txid) -> ShownTxid {
     let child_of = |parent: &Txid| {
-        let mut sent = wallet.book.attempts().map(|attempt| attempt.txid).filter(|txid| wallet.view.has(txid));
-        sent.find(|child| wallet.book.graph().inputs(child).any(|coin| coin.txid == *parent))
+        let mut sent = synced.book().attempts().map(|attempt| attempt.txid).filter(|txid| synced.view().has(txid));
+        sent.find(|child| synced.book().graph().inputs(child).any(|coin| coin.txid == *parent))
     };
 
     let last = iter::successors(Some(txid), child_of).last().unwrap_or(txid);

@@ -8,7 +8,7 @@ use super::options::parse_send_amount;
 use super::{Context, ProgramError, Result};
 use crate::ledger::Label;
 use crate::orders::SendAmount;
-use crate::payments::addresses::PaymentRequest;
+use crate::payments::payment_request::PaymentRequest;
 
 #[derive(Debug)]
 pub struct Payee {

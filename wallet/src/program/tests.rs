@@ -7,10 +7,9 @@ use super::ProgramError;
 use super::{for_wallet, takes_option, with_typed_options};
 use crate::files::wallet_file::FileError;
 use crate::orders::{OrderError, OrderId, Status};
-use crate::payments::WalletError;
-use crate::payments::fees::WaitingError;
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
+use crate::payments::{WaitingError, WalletError};
 
 #[test]
 fn a_crash_leaves_no_core_dump() {

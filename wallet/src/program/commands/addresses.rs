@@ -18,9 +18,9 @@ use tally_process::shell;
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
-use crate::payments::addresses::PaymentRequest;
+use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::PaymentError;
-use crate::payments::{OnlineWallet, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
 use crate::program::formats::{self, render, text_or};
 use crate::program::ids::{TypedCoin, TypedTxid};
 use crate::program::options::pasted;
@@ -186,7 +186,7 @@ fn next(wallet: &mut Wallet, options: &Receive) -> Result<Address> {
 }
 
 fn again(context: &Context, text: &str) -> Result<(Wallet, Address)> {
-    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
     let address = context.address_in(text, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
     if wallet.used_addresses(&snapshot).contains(&path) {
@@ -210,7 +210,7 @@ struct ShownAddress {
 }
 
 pub(crate) fn list_addresses(context: &Context, options: &AddressesArgs) -> Result<Printed> {
-    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
     let maturity = wallet.params.coinbase_maturity;
     let mut balances: BTreeMap<KeyPath, Amount> = BTreeMap::new();
     for coin in &snapshot.coins {
@@ -307,7 +307,7 @@ pub(crate) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printe
     })?;
     if let (Subject::Txid(txid) | Subject::Coin(OutPoint { txid, .. }), Some(_)) = (&subject, &label) {
         // If its payer replaces the payment, the label must move to the new one. Without a node the next command does this.
-        let _ = context.nodes(&wallet.params).map(|mut nodes| wallet.note_payment(&mut nodes, txid));
+        let _ = context.nodes(&wallet.params).map(|mut nodes| note_payment(&mut wallet, &mut nodes, txid));
     }
     let name = match &subject {
         Subject::Address(address) => address.to_string(),

@@ -195,8 +195,8 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     let policy = terms.policy();
     let lock = online.wallet.lock()?;
     // In this order: a channel that cannot be paid leaves no policy behind.
-    let snapshot = online.wallet.sync_locked(&lock, &mut online.nodes, context.sync_options(Scope::Coins))?;
-    let funding = online.fund(&snapshot, policy.hash(), terms.capacity)?;
+    let synced = online.wallet.sync_locked(&lock, &mut online.nodes, context.sync_options(Scope::Coins))?;
+    let funding = online.fund(&synced, policy.hash(), terms.capacity)?;
     online.remember(&lock, &name(&policy), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();

@@ -188,10 +188,10 @@ impl Contract for Channel<'_> {
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
             let online = self.wallet.online()?;
             let options = self.context.sync_options_for_contract();
-            online.find_setback(&mut view, &mut self.file.state.funding, capacity, options)?;
+            let synced = online.find_setback(&mut view, &mut self.file.state.funding, capacity, options)?;
             // A transaction from `wallet bump` that the node has forgotten pays into the channel too.
             if let Some(known) = self.file.state.funding.as_ref().map(Transaction::txid)
-                && let Some(other) = online.wallet.planned_version(&known).filter(|other| other.txid() != known)
+                && let Some(other) = synced.planned_version(&known).filter(|other| other.txid() != known)
                 && self.file.state.follow(other)
             {
                 view.setback = None;

@@ -18,7 +18,7 @@ use super::{Printed, look};
 use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
 use crate::payments::plan::{self, FeeLimit, Request, Signer, key_input};
 use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
-use crate::payments::{OnlineWallet, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
 use crate::program::formats::{render, text_or};
 use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::options::{Paying, pasted};
@@ -66,7 +66,7 @@ struct ShownBalance {
 }
 
 pub(crate) fn show_balance(context: &Context) -> Result<Printed> {
-    let (OnlineWallet { wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { wallet, mut nodes }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
     let balance = Balance::of(&snapshot.coins, snapshot.height, wallet.params.coinbase_maturity);
     let Balance { confirmed, pending, immature } = balance.ok_or(NodesError::Overflow)?;
     let (spendable, frozen) = (sum(&wallet.spendable(&snapshot)), wallet.withheld(&snapshot).frozen);
@@ -155,7 +155,7 @@ pub(crate) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Re
 }
 
 fn list(context: &Context) -> Result<Printed> {
-    let (OnlineWallet { mut wallet, .. }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, .. }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
     let spendable: BTreeSet<OutPoint> = wallet.spendable(&snapshot).iter().map(|coin| coin.outpoint).collect();
     let show = |coin| show(&mut wallet, &snapshot, &spendable, coin);
     let mut coins: Vec<ShownCoin> = snapshot.coins.iter().map(show).collect::<Result<_, _>>()?;
@@ -173,14 +173,14 @@ fn list(context: &Context) -> Result<Printed> {
 
 /// Refuses a coin that does not exist: a mistyped one would protect nothing.
 fn freeze(context: &Context, coins: &[OutPoint]) -> Result<Printed> {
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::Coins)?;
+    let (OnlineWallet { mut wallet, mut nodes }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
     let known: BTreeSet<OutPoint> = snapshot.coins.iter().map(|coin| coin.outpoint).collect();
     if let Some(coin) = coins.iter().find(|coin| !known.contains(coin)) {
         return Err(WalletError::NoSuchCoin { coin: *coin }.into());
     }
     let shown = set_frozen(context, &mut wallet, coins, true)?;
     for coin in coins {
-        wallet.note_payment(&mut nodes, &coin.txid);
+        note_payment(&mut wallet, &mut nodes, &coin.txid);
     }
     Ok(shown)
 }
@@ -233,12 +233,12 @@ const WAIT: &str = "A transaction that spends several of the merged coins may ha
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let mut online = context.online()?;
-    let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.consent))?;
+    let (lock, mut synced) = online.lock_and_sync(context.sync_options_for_paying(options.consent))?;
     let mut pricing = Pricing::ask(options.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     let rate = pricing.usual().rate;
 
     let least = rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
-    let mut coins = online.wallet.spendable(&snapshot);
+    let mut coins = online.wallet.spendable(&synced.snapshot);
     // Only confirmed coins: nodes limit chains of unconfirmed transactions.
     coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
     coins.sort_by_key(|coin| Reverse(coin.value));
@@ -257,10 +257,10 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let there = sum(planned.iter().flat_map(|(_, priced)| &priced.payment.spent));
     let prices = planned.iter().map(|(_, priced)| priced.price).collect();
     let mut reasons = Vec::new();
-    let payments = sign_what_fits(context, &online.wallet, planned, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet, &synced, planned, &mut reasons)?;
     let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
     let batch = Batch { payments, there, reasons, policies: Vec::new(), prices, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
-    batch.carry_out(context, (&mut online, &lock, &snapshot), options.consent, advice)
+    batch.carry_out(context, &mut online, &mut synced, &lock, options.consent, advice)
 }

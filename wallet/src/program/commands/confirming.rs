@@ -14,7 +14,7 @@ use super::{Printed, Reported, sent_in, to_json};
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
-use crate::payments::{OnlineWallet, SyncOptions, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
 use crate::program::advice::{AdvisedCommand, for_wallet};
 use crate::program::outbid::{FeeAdvice, find_outbid, transaction_to_bump};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
@@ -27,18 +27,18 @@ pub(super) fn report_earlier(session: Session<'_>, receipt: &Receipt, args: Wait
         return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
     }
 
-    let sent = Sent::before(&session.online.wallet, receipt);
+    let sent = Sent::before(&session.synced, receipt);
     Ok(report(session, sent, args))
 }
 
 /// Prints the payment, and waits for it if `args` ask for that. JSON is one object at the end.
 pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printed {
     let is_waiting = args.wait.is_some() && !session.consent.dry_run && !sent.is_unanswered();
-    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| session.online.wallet.book.reference(id)) else {
+    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| session.synced.book().reference(id)) else {
         return sent.report(session);
     };
 
-    let Session { context, mut online, lock, .. } = session;
+    let Session { context, mut online, mut synced, lock, .. } = session;
     if sent.is_draft() {
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }
@@ -57,9 +57,9 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
 
     // Nothing can change a settled order, and its receipt may be in the archive.
     let open = Some(order).filter(|_| sent.status != Some(Status::Settled));
-    let result = follow(context, &mut online, open, sent.txid, args);
+    let result = follow(context, &mut online, &mut synced, open, sent.txid, args);
 
-    if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&online.wallet, order)) {
+    if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&synced, order)) {
         extend(&mut report, json!({ "txid": txid, "fee": fee, "size": size, "status": status }));
     }
     extend(&mut report, json!(result.as_ref().ok()));
@@ -71,7 +71,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
         Err(WaitError::Unknown(_)) => args.timeout.is_some(),
         Err(_) => false,
     };
-    let reported = has_result.then(|| lock_again(context, online.wallet, order)).flatten();
+    let reported = has_result.then(|| lock_again(context, online.wallet, synced, order)).flatten();
     drop(waiter.lock().map(|mut waiter| waiter.take()));
     let has_early_report = early.is_printed();
     let printed =
@@ -83,25 +83,27 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
 pub(super) fn wait_for_finished(
     context: &Context,
     mut online: OnlineWallet,
+    mut synced: SyncedState,
     id: OrderId,
     known: Option<Txid>,
     args: WaitArgs,
 ) -> Result<(), ProgramError> {
-    let order = online.wallet.book.reference(id);
-    let is_unable_to_check = matches!(online.wallet.blind_spots[..], [BlindSpot::Snapshot(_) | BlindSpot::Policies]);
+    let order = synced.book().reference(id);
+    let is_unable_to_check = matches!(synced.blind_spots(), [BlindSpot::Snapshot(_) | BlindSpot::Policies]);
 
-    let result = match known.or(online.wallet.find_settlement(&mut online.nodes, id)?) {
-        Some(txid) => follow(context, &mut online, None, txid, args).map(drop),
+    let result = match known.or(history::find_settlement(&online.wallet, &synced, &mut online.nodes, id)?) {
+        Some(txid) => follow(context, &mut online, &mut synced, None, txid, args).map(drop),
         None if is_unable_to_check => Ok(()),
         None => Err(unknown("the node's chain does not have the transaction that paid it")),
     };
     result.map_err(|source| ProgramError::Wait { order, source })
 }
 
-/// Waits for an order, or without one for this very transaction.
+/// Waits for an order, or without one for this very transaction. Each sync that succeeds replaces `synced`.
 fn follow(
     context: &Context,
     online: &mut OnlineWallet,
+    synced: &mut SyncedState,
     order: Option<OrderRef>,
     txid: Txid,
     args: WaitArgs,
@@ -110,10 +112,10 @@ fn follow(
 
     wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), &context.notices, |txid, time_left| {
         online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
-        let progress = look(context, online, order, txid)?;
+        let progress = look(context, online, synced, order, txid)?;
 
         if let Progress::Unconfirmed(txid) = progress {
-            let to_bump = transaction_to_bump(&online.wallet, txid);
+            let to_bump = transaction_to_bump(synced, txid);
             match online.nodes.light_client().and_then(|client| client.height()) {
                 Some(tip) => {
                     let remedy = AdvisedCommand::BumpWithRate(to_bump).line(&context.command());
@@ -164,6 +166,7 @@ fn report_interruption(
 fn look(
     context: &Context,
     online: &mut OnlineWallet,
+    synced: &mut SyncedState,
     order: Option<OrderRef>,
     last: Txid,
 ) -> Result<Progress, WaitError> {
@@ -179,18 +182,18 @@ fn look(
 
     // Status changes of other orders are for the owner's next command.
     let options = SyncOptions { is_background: true, ..SyncOptions::new(Scope::Coins) };
-    let snapshot = wallet.sync(nodes, options).inspect_err(|_| {
+    let newer = wallet.sync(nodes, options).inspect_err(|_| {
         // A restarted node may have another port.
         if let Ok(current) = context.nodes(&wallet.params) {
             *nodes = current;
         }
     });
-    let snapshot = snapshot.map_err(unknown)?;
-    check_order(&wallet.book)?;
+    *synced = newer.map_err(unknown)?;
+    check_order(synced.book())?;
 
     let lost = |status| WaitError::Lost(format!("the order's status is '{status}'"));
-    let txid = match order.and_then(|order| receipt(wallet, order)) {
-        None => match order.and_then(|order| wallet.book.outcome(order.id())) {
+    let txid = match order.and_then(|order| receipt(synced, order)) {
+        None => match order.and_then(|order| synced.book().outcome(order.id())) {
             None | Some(Status::Settled) => last,
             Some(status) => return Err(lost(status)),
         },
@@ -200,7 +203,7 @@ fn look(
         Some(Receipt { status: Status::Paid | Status::Settled, txid, .. }) => txid,
         Some(Receipt { status: Status::Pending | Status::Unsent, txid, .. }) => return Ok(Progress::Unconfirmed(txid)),
         Some(Receipt { status: Status::Unknown, .. }) => return Err(unknown(BlindSpot::Policies)),
-        Some(Receipt { status, .. }) if status.is_stopped() || !snapshot.is_behind => return Err(lost(status)),
+        Some(Receipt { status, .. }) if status.is_stopped() || !synced.snapshot.is_behind => return Err(lost(status)),
         Some(_) => return Ok(Progress::Unconfirmed(last)),
     };
 
@@ -209,35 +212,39 @@ fn look(
         return nodes.ask(|node| wait::locate(node, txid)).map_err(unknown);
     };
     let miner = nodes.ask(|node| node.block(&node.block_hash(height)?)).ok().and_then(|block| block.miner);
-    let confirmations = confirmations(Some(height), snapshot.height);
+    let confirmations = confirmations(Some(height), synced.snapshot.height);
     Ok(Progress::Confirmed(Confirmed { txid, height, confirmations, miner }))
 }
 
-fn receipt(wallet: &Wallet, order: OrderRef) -> Option<Receipt> {
-    let id = wallet.check_reference(order).ok()?;
-    match wallet.book.order(id) {
-        Ok(order) => wallet.review().receipt(order),
-        Err(_) => wallet.book.receipts().iter().find(|receipt| receipt.order == Some(id)).cloned(),
+fn receipt(synced: &SyncedState, order: OrderRef) -> Option<Receipt> {
+    let id = synced.check_reference(order).ok()?;
+    match synced.book().order(id) {
+        Ok(order) => synced.review().receipt(order),
+        Err(_) => synced.book().receipts().iter().find(|receipt| receipt.order == Some(id)).cloned(),
     }
 }
 
 /// Printing the result ends the order's doubt. That needs no node, but it needs the newest book, because other commands
 /// have run in the meantime.
-fn lock_again(context: &Context, mut wallet: Wallet, order: OrderRef) -> Option<Box<Reported>> {
+fn lock_again(
+    context: &Context,
+    mut wallet: Wallet,
+    mut synced: SyncedState,
+    order: OrderRef,
+) -> Option<Box<Reported>> {
     let warn = |error: &WalletError| {
         context
             .notices
             .warning(format_args!("the next equal `wallet send` may repeat this payment instead of paying: {error}"));
     };
-    let lock = wallet.lock().inspect_err(warn).ok()?;
-    wallet.book = wallet.file.state().book.clone();
-    let order = wallet.check_reference(order).ok()?;
+    let lock = synced.relock_without_sync(&mut wallet).inspect_err(warn).ok()?;
+    let order = synced.check_reference(order).ok()?;
 
     // One of those commands may have reported the payment as lost.
-    let is_lost = wallet.book.order(order).is_ok_and(|order| {
-        !order.payments().any(|attempt| attempt.is_expected() || wallet.view.is_confirmed(&attempt.txid))
+    let is_lost = synced.book().order(order).is_ok_and(|order| {
+        !order.payments().any(|attempt| attempt.is_expected() || synced.view().is_confirmed(&attempt.txid))
     });
-    (!is_lost).then(|| Box::new(Reported { wallet, lock, order, notices: context.notices.clone() }))
+    (!is_lost).then(|| Box::new(Reported { wallet, synced, lock, order, notices: context.notices.clone() }))
 }
 
 fn extend(report: &mut Value, more: Value) {

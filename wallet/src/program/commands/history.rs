@@ -13,6 +13,7 @@ use tally_primitives::units::{Amount, Height};
 
 use super::{Printed, look, to_json};
 use crate::ledger::{Entry, Net, Snapshot, sum};
+use crate::payments::history::{find_rewards, label_of, memo_of, needs_details, read_details, recipients_of};
 use crate::payments::{OnlineWallet, few};
 use crate::policies::UnixTime;
 use crate::program::formats::{render, text_or};
@@ -63,22 +64,22 @@ struct Labelled<'a> {
 }
 
 pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<Printed> {
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
-    let entries: Vec<&Entry> = snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
+    let (OnlineWallet { mut wallet, mut nodes }, synced) = look(context, Scope::History)?;
+    let entries: Vec<&Entry> = synced.snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
     let owners = context.owners();
-    let is_needed = |entry: &&Entry| wallet.needs_details(entry) || entry.is_ours && !owners.names().0.is_empty();
+    let is_needed = |entry: &&Entry| needs_details(&wallet, entry) || entry.is_ours && !owners.names().0.is_empty();
     let unread: Vec<&Entry> = entries.iter().copied().filter(is_needed).collect();
-    wallet.read_details(&mut nodes, &snapshot, &unread);
-    let rewards = wallet.find_rewards(&mut nodes, &snapshot);
+    read_details(&mut wallet, &synced, &mut nodes, &unread);
+    let rewards = find_rewards(&wallet, &mut nodes, &synced.snapshot);
 
     let names_in = |entry: &Entry| {
-        let paid = wallet.recipients_of(entry).into_iter().filter(|_| entry.is_ours);
+        let paid = recipients_of(&wallet, entry).into_iter().filter(|_| entry.is_ours);
         paid.filter_map(|address| owners.of(&address.lock)).map(ToString::to_string).collect()
     };
     let shown: Vec<Labelled<'_>> = entries
         .into_iter()
         .map(|entry| Labelled {
-            label: wallet.label_of(entry),
+            label: label_of(&wallet, entry),
             to: names_in(entry),
             is_reward: rewards.contains(&entry.txid),
             entry,
@@ -139,14 +140,14 @@ struct DumpRow {
 }
 
 pub(crate) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
+    let (OnlineWallet { mut wallet, mut nodes }, synced) = look(context, Scope::History)?;
     let mut entries: Vec<(Height, &Entry)> =
-        snapshot.history.iter().filter_map(|entry| Some((entry.height?, entry))).collect();
+        synced.snapshot.history.iter().filter_map(|entry| Some((entry.height?, entry))).collect();
     let confirmed: Vec<&Entry> = entries.iter().map(|(_, entry)| *entry).collect();
-    wallet.read_details(&mut nodes, &snapshot, &confirmed);
+    read_details(&mut wallet, &synced, &mut nodes, &confirmed);
     // Within a block incoming payments first: the balance never falls below zero.
     entries.sort_by_key(|(height, entry)| (*height, Reverse(entry.net.to_notches())));
-    let mut balance = opening_balance(&snapshot, &confirmed).ok_or(NodesError::Overflow)?;
+    let mut balance = opening_balance(&synced.snapshot, &confirmed).ok_or(NodesError::Overflow)?;
     let mut rows = Vec::new();
     for (height, entry) in entries {
         balance = entry.net.apply_to(balance).ok_or(NodesError::Overflow)?;
@@ -157,9 +158,9 @@ pub(crate) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
             amount: entry.net.without_fee(entry.fee).ok_or(NodesError::Overflow)?,
             fee: entry.fee,
             balance,
-            label: wallet.label_of(entry),
-            recipients: wallet.recipients_of(entry),
-            memo: wallet.memo_of(&entry.txid),
+            label: label_of(&wallet, entry),
+            recipients: recipients_of(&wallet, entry),
+            memo: memo_of(&wallet, &entry.txid),
         });
     }
     if options.format == DumpFormat::Json {

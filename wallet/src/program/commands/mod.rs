@@ -43,9 +43,8 @@ use super::advice::{AdvisedCommand, ShownTxid};
 use super::context::{Context, command_for};
 use super::{Notices, ProgramError, Result};
 use crate::files::replace::FileLock;
-use crate::ledger::Snapshot;
 use crate::orders::{Event, OrderId};
-use crate::payments::{OnlineWallet, Wallet};
+use crate::payments::{OnlineWallet, SyncedState, Wallet};
 use crate::sources::Scope;
 
 pub(super) use reporting::write_result;
@@ -79,6 +78,7 @@ pub struct Printed {
 #[derive(Debug)]
 struct Reported {
     wallet: Wallet,
+    synced: SyncedState,
     lock: FileLock,
     order: OrderId,
     notices: Notices,
@@ -117,8 +117,9 @@ impl Printed {
 
     /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
     pub fn note_printed(&mut self) {
-        if let Some(Reported { mut wallet, lock, order, notices }) = self.reported.take().map(|reported| *reported)
-            && let Err(error) = wallet.record(&lock, Event::ResultPrinted(order))
+        if let Some(Reported { mut wallet, mut synced, lock, order, notices }) =
+            self.reported.take().map(|reported| *reported)
+            && let Err(error) = synced.record(&mut wallet, &lock, Event::ResultPrinted(order))
         {
             notices.warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"
@@ -152,14 +153,14 @@ fn to_json(report: &impl Serialize) -> String {
 }
 
 /// Opens the wallet and finds out what happened to it.
-fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, Snapshot)> {
+fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, SyncedState)> {
     let mut online = context.online()?;
-    let snapshot = online.sync(context.sync_options(scope))?;
-    for rest in &snapshot.rests {
+    let synced = online.sync(context.sync_options(scope))?;
+    for rest in &synced.snapshot.rests {
         let command = command_for(&online.wallet.file.path);
         context.notices.note(format_args!(
             "{rest} holds the change of a payment channel; `{command} send ADDRESS max --from {rest}` takes it"
         ));
     }
-    Ok((online, snapshot))
+    Ok((online, synced))
 }

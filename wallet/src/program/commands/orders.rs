@@ -12,7 +12,7 @@ use tally_process::tally::examples_in;
 use super::Printed;
 use crate::ledger::{Label, saturating_sum};
 use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
-use crate::payments::{OrderHandling, SyncOptions, Wallet, few};
+use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet, few};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::formats::{render, text_or};
@@ -88,18 +88,18 @@ struct ShownRecipient {
 
 pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let mut online = context.online()?;
-    online.sync(without_resending(context))?;
+    let mut synced = online.sync(without_resending(context))?;
 
     let wallet = &mut online.wallet;
-    let receipts = newest_receipts(context, wallet, options)?;
+    let receipts = newest_receipts(context, wallet, &synced, options)?;
     if !context.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
-        wallet.note_listed(receipts.iter().filter_map(|receipt| receipt.order).collect())?;
+        synced.note_listed(wallet, receipts.iter().filter_map(|receipt| receipt.order).collect())?;
     }
 
-    let review = wallet.review();
+    let review = synced.review();
     let names = context.readable_names();
     let shown: Vec<ShownOrder> =
-        receipts.into_iter().map(|receipt| show(context, wallet, &names, &review, receipt)).collect();
+        receipts.into_iter().map(|receipt| show(context, wallet, &synced, &names, &review, receipt)).collect();
     Ok(Printed::new(context, &shown, text(&shown)))
 }
 
@@ -108,7 +108,12 @@ fn without_resending(context: &Context) -> SyncOptions {
 }
 
 /// The orders to list, the newest first.
-fn newest_receipts(context: &Context, wallet: &Wallet, options: &OrdersArgs) -> Result<Vec<Receipt>> {
+fn newest_receipts(
+    context: &Context,
+    wallet: &Wallet,
+    synced: &SyncedState,
+    options: &OrdersArgs,
+) -> Result<Vec<Receipt>> {
     let limit = options.limit.unwrap_or(usize::MAX);
     let mut receipts = match &options.purpose {
         // An empty list would say that the purpose is unpaid.
@@ -118,9 +123,9 @@ fn newest_receipts(context: &Context, wallet: &Wallet, options: &OrdersArgs) -> 
             Vec::new()
         }),
     };
-    let review = wallet.review();
-    receipts.extend_from_slice(wallet.book.receipts());
-    receipts.extend(wallet.book.orders().iter().filter_map(|order| review.receipt(order)));
+    let review = synced.review();
+    receipts.extend_from_slice(synced.book().receipts());
+    receipts.extend(synced.book().orders().iter().filter_map(|order| review.receipt(order)));
     receipts.reverse();
 
     let wanted = options.purpose.as_ref().map(Label::normalised);
@@ -134,11 +139,20 @@ fn newest_receipts(context: &Context, wallet: &Wallet, options: &OrdersArgs) -> 
     Ok(receipts)
 }
 
-fn show(context: &Context, wallet: &Wallet, names: &Names, review: &Review<'_>, receipt: Receipt) -> ShownOrder {
-    let open =
-        receipt.order.and_then(|id| wallet.book.order(id).ok()).filter(|order| order.attempt(&receipt.txid).is_some());
-    let is_in_book = open.is_some() || wallet.book.receipts().contains(&receipt);
-    let reference = receipt.order.filter(|_| is_in_book).map(|id| wallet.book.reference(id));
+fn show(
+    context: &Context,
+    wallet: &Wallet,
+    synced: &SyncedState,
+    names: &Names,
+    review: &Review<'_>,
+    receipt: Receipt,
+) -> ShownOrder {
+    let open = receipt
+        .order
+        .and_then(|id| synced.book().order(id).ok())
+        .filter(|order| order.attempt(&receipt.txid).is_some());
+    let is_in_book = open.is_some() || synced.book().receipts().contains(&receipt);
+    let reference = receipt.order.filter(|_| is_in_book).map(|id| synced.book().reference(id));
     let Receipt { order, purpose, status, txid, fee, time, pays_otherwise, doubt, .. } =
         open.and_then(|order| review.receipt(order)).unwrap_or(receipt);
 
@@ -154,7 +168,7 @@ fn show(context: &Context, wallet: &Wallet, names: &Names, review: &Review<'_>, 
     let is_wanted = |order: &&Order| !recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
     let stuck = open.filter(is_wanted).filter(|_| status.is_setback());
     let advice = stuck.map(|order| {
-        let advice = advice_text(wallet.advice(review, order), &context.command());
+        let advice = advice_text(synced.advice(review, order), &context.command());
         format!("Order {} is {status}. {advice}.", order.id())
     });
 
@@ -207,14 +221,13 @@ fn text(orders: &[ShownOrder]) -> String {
 
 pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
     let mut online = context.online()?;
-    let (lock, _) = online.lock_and_sync(without_resending(context))?;
-    let id = online.wallet.check_reference(options.order)?;
+    let (lock, mut synced) = online.lock_and_sync(without_resending(context))?;
+    let id = synced.check_reference(options.order)?;
 
     // Only in memory, until the owner agrees.
-    let wallet = &mut online.wallet;
-    wallet.handle(Event::Abandon(id))?;
-    let review = wallet.review();
-    let order = wallet.book.order(id)?;
+    synced.handle(Event::Abandon(id))?;
+    let review = synced.review();
+    let order = synced.book().order(id)?;
     let status = review.status(order);
 
     let alive = order.payments().filter(|attempt| !review.is_dead(attempt));
@@ -227,7 +240,7 @@ pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
         ),
     };
     prompt::agree(&format!("{risk}\nAbandon order {id}?"), options.yes, "nothing was abandoned")?;
-    wallet.record(&lock, Event::Abandon(id))?;
+    synced.record(&mut online.wallet, &lock, Event::Abandon(id))?;
 
     let text = format!("Order {id} is abandoned, and its coins are free. {}", if options.yes { &risk } else { "" });
     Ok(Printed::new(context, &json!({ "order": id, "status": status, "may_confirm": may_confirm }), text.trim_end()))

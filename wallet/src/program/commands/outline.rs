@@ -4,12 +4,13 @@
 use serde_json::json;
 
 use super::{Printed, to_json};
+use crate::payments::report_stored_news;
 use crate::program::{Context, Result};
 
 pub(crate) fn run(context: &Context) -> Result<Printed> {
     let mut wallet = context.open_without_cache()?;
     if !context.is_background {
-        wallet.report_stored_news();
+        report_stored_news(&mut wallet);
     }
 
     let state = wallet.file.state();

@@ -27,13 +27,12 @@ use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
 use crate::ledger::{OwnedCoin, Snapshot};
-use crate::orders::{Answer, CoinChoice, Command, Signed};
-use crate::payments::fees::{WaitingError, list, parse_rate};
+use crate::orders::{Answer, Command};
+use crate::payments::fees::parse_rate;
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError};
-use crate::policies::UnixTime;
+use crate::payments::{Funds, OnlineWallet, SyncOptions, WaitingError, Wallet, WalletError, list};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::parse_send_amount;
@@ -294,15 +293,13 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         Some(name) => {
             let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
             let policy = known.policy.clone();
-            // The look finds the coins that unsent payments have reserved.
-            wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
-            (wallet.available_policy_coins(&mut nodes, &policy, &[])?, policy)
+            let synced = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
+            (Funds::of_policy(&wallet, &synced, &mut nodes, &policy, &[])?, policy)
         }
         None => {
-            let snapshot = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
-            let (coins, withheld) = (wallet.spendable(&snapshot), wallet.withheld(&snapshot));
+            let synced = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
             let change = wallet.own_path(Keychain::Change);
-            (Funds { height: snapshot.height, coins, withheld }, wallet.account.policy(change)?)
+            (Funds::of_wallet(&wallet, &synced.snapshot), wallet.account.policy(change)?)
         }
     };
 
@@ -425,8 +422,9 @@ fn send_finished(
             allow(&replaced, replacement)?;
             let sent = nodes.submit(transaction);
             // Peers also refuse a confirmed transaction. If it pays this wallet, a look finds it.
-            let is_confirmed =
-                |mut wallet: Wallet| wallet.sync(&mut nodes, sync_options).is_ok() && wallet.is_confirmed(&txid);
+            let is_confirmed = |mut wallet: Wallet| {
+                wallet.sync(&mut nodes, sync_options).is_ok_and(|synced| synced.is_confirmed(&wallet, &txid))
+            };
             match sent {
                 Err(error) if error.is_unreachable() || !wallet.is_some_and(is_confirmed) => return Err(error.into()),
                 _ => replaced,
@@ -458,25 +456,23 @@ fn send_own(
     replacement: Replacement,
     sync_options: SyncOptions,
 ) -> Result<Vec<Txid>> {
-    let (lock, snapshot) = online.lock_and_sync(sync_options)?;
-    if online.wallet.is_confirmed(&transaction.txid()) {
+    let (lock, mut synced) = online.lock_and_sync(sync_options)?;
+    if synced.is_confirmed(&online.wallet, &transaction.txid()) {
         return Ok(Vec::new());
     }
-    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&snapshot), transaction)?;
+    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&synced.snapshot), transaction)?;
     allow(&replaced, replacement)?;
 
     let mut displaces = Vec::new();
     for txid in &replaced {
-        let old =
-            online.wallet.book.graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
-        displaces.push(online.wallet.import(&old, Answer::Accepted)?);
+        let old = synced.book().graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
+        displaces.push(synced.import(&online.wallet, &old, Answer::Accepted)?);
     }
 
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
-    let signed = Signed::new(command, transaction.clone(), UnixTime::now(), snapshot.height);
-    let outgoing = online.prepare(&snapshot, &snapshot.coins, signed, CoinChoice::AsBefore)?;
-    warn_of_drops(context, &online.wallet, &snapshot, &outgoing, &replaced);
-    online.send_out(&lock, outgoing)?;
+    let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
+    warn_of_drops(context, &online.wallet, &synced, &outgoing, &replaced);
+    synced.send_out(online, &lock, outgoing)?;
     Ok(replaced)
 }
 

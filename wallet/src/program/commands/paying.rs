@@ -13,12 +13,12 @@ use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, Snapshot, saturating_sum};
+use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, saturating_sum};
 use crate::orders::{CoinChoice, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
-use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
@@ -96,7 +96,7 @@ pub(super) struct Session<'a> {
     /// It comes before the nodes, so that it is released before their connections close.
     pub lock: FileLock,
     pub online: OnlineWallet,
-    pub snapshot: Snapshot,
+    pub synced: SyncedState,
     pub consent: Consent,
 }
 
@@ -108,8 +108,8 @@ impl<'a> Session<'a> {
         consent: Consent,
         options: SyncOptions,
     ) -> Result<Session<'a>> {
-        let (lock, snapshot) = online.lock_and_sync(options)?;
-        Ok(Session { context, online, lock, snapshot, consent })
+        let (lock, synced) = online.lock_and_sync(options)?;
+        Ok(Session { context, online, lock, synced, consent })
     }
 
     /// Signs a transaction and adds it to its order, both in memory. It stays unsigned if this wallet only watches,
@@ -128,13 +128,13 @@ impl<'a> Session<'a> {
         let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
         let txid = transaction.txid();
 
-        let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
+        let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-        let mut outgoing = self.online.prepare(&self.snapshot, &payment.spent, attempt, choice)?;
+        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, choice)?;
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
-        let drops = warn_of_drops(self.context, &self.online.wallet, &self.snapshot, &outgoing, replaces.as_slice());
+        let drops = warn_of_drops(self.context, &self.online.wallet, &self.synced, &outgoing, replaces.as_slice());
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
@@ -163,7 +163,7 @@ impl<'a> Session<'a> {
     }
 
     pub fn store(&mut self, payment: ApprovedPayment) -> Result<StoredPayment> {
-        let attempt = self.online.store_attempt(&self.lock, payment.outgoing)?;
+        let attempt = self.synced.store_attempt(&mut self.online.wallet, &self.lock, payment.outgoing)?;
         Ok(StoredPayment { attempt, result: payment.result })
     }
 
@@ -174,19 +174,19 @@ impl<'a> Session<'a> {
         let id = attempt.order;
         let waits_for_contract = result.signed && !attempt.is_for_broadcast();
 
-        let doubt = match self.online.broadcast(&self.lock, attempt) {
+        let doubt = match self.synced.broadcast(&mut self.online, &self.lock, attempt) {
             Ok(()) => None,
             Err(error @ WalletError::Unanswered { .. }) => Some(error),
             Err(error) => return Err(error.into()),
         };
 
-        let wallet = &self.online.wallet;
-        let order = wallet.book.order(id)?;
+        let synced = &self.synced;
+        let order = synced.book().order(id)?;
         if let Some(command) = order.contract().filter(|_| waits_for_contract) {
             self.context.notices.note(format_args!("the wallet has stored {} with the higher fee", result.txid));
             return Err(OrderError::Contract { order: id, command: command.to_owned() }.into());
         }
-        Ok(Sent { order: Some(id), status: Some(wallet.review().status(order)), ..result.with_doubt(doubt) })
+        Ok(Sent { order: Some(id), status: Some(synced.review().status(order)), ..result.with_doubt(doubt) })
     }
 
     /// Steps 3 to 5 of [`send`](super::send::send), for the other commands that pay.
@@ -206,23 +206,24 @@ impl<'a> Session<'a> {
 pub(super) fn warn_of_drops(
     context: &Context,
     wallet: &Wallet,
-    snapshot: &Snapshot,
+    synced: &SyncedState,
     outgoing: &Outgoing,
     replaced: &[Txid],
 ) -> Vec<Txid> {
     let Some(old) = replaced.first() else { return Vec::new() };
-    let review = wallet.review();
+    let review = synced.review();
     let mut drops = Vec::new();
     for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
         let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
         context.notices.warning(format_args!(
             "your payment {txid} spends from {old} and disappears with it. {}",
-            advice_text(wallet.advice(&review, order), &context.command())
+            advice_text(synced.advice(&review, order), &context.command())
         ));
         drops.push(txid);
     }
 
     // Other copies of the wallet keep the orders of their payments.
+    let snapshot = &synced.snapshot;
     let mut family = replaced.to_vec();
     while let Some(parent) = family.pop() {
         let spenders =
@@ -230,7 +231,7 @@ pub(super) fn warn_of_drops(
         for txid in spenders {
             let pays_others =
                 |paid: &Record| paid.txid == txid && paid.spent > saturating_sum([paid.received, paid.fee]);
-            if wallet.book.order_with(&txid).is_none()
+            if synced.book().order_with(&txid).is_none()
                 && snapshot.waiting.iter().any(pays_others)
                 && !drops.contains(&txid)
             {
@@ -357,11 +358,11 @@ impl Sent {
     }
 
     /// A transaction that was made before.
-    pub fn before(wallet: &Wallet, receipt: &Receipt) -> Sent {
+    pub fn before(synced: &SyncedState, receipt: &Receipt) -> Sent {
         let Receipt { txid, fee, size, status, .. } = *receipt;
         let doubt = NodesError::Unanswered { txid, reasons: vec!["the node does not have it now".to_owned()] };
         let sent = Sent { order: receipt.order, repeated: true, status: Some(status), ..Sent::new(txid, fee, size) };
-        let unsent = wallet.book.order_with(&txid).filter(|_| status == Status::Unsent);
+        let unsent = synced.book().order_with(&txid).filter(|_| status == Status::Unsent);
         sent.with_doubt(unsent.map(|order| WalletError::unanswered(order, doubt)))
     }
 
@@ -384,17 +385,17 @@ impl Sent {
 
     /// The result of a command that has replaced the transaction `old`, or has sped it up.
     pub fn report_change_of(self, old: Txid, session: Session<'_>) -> Printed {
-        let wallet = &session.online.wallet;
-        let ends_doubt = |order: &&Order| self.signed && wallet.review().higher_fee_ends_doubt(order);
-        let order = wallet.book.order_with(&old).filter(ends_doubt).map(Order::id);
+        let synced = &session.synced;
+        let ends_doubt = |order: &&Order| self.signed && synced.review().higher_fee_ends_doubt(order);
+        let order = synced.book().order_with(&old).filter(ends_doubt).map(Order::id);
         self.print_and_end_doubt(session, order)
     }
 
     fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
-        let Session { context, online, lock, consent, .. } = session;
+        let Session { context, online, synced, lock, consent } = session;
         let order = order.filter(|_| self.doubt.is_none() && !consent.dry_run);
         let notices = context.notices.clone();
-        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, lock, order, notices }));
+        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, synced, lock, order, notices }));
         Printed { reported, ..self.print(context) }
     }
 

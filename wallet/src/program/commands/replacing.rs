@@ -17,13 +17,15 @@ use crate::files::replace::FileLock;
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, Snapshot, spends};
 use crate::orders::{Answer, Attempt, Command, Event, OrderError, OrderId, Status, Terms};
-use crate::payments::fees::{self, WaitingError, WaitingPayment};
+use crate::payments::fees::{self, WaitingPayment};
 use crate::payments::plan::{
     ABSURD_RATE, FeeLimit, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement,
 };
 use crate::payments::pricing::{NEXT_BLOCK, Price, PricedPayment, Pricing, RateSource, parents_of, step_above};
 use crate::payments::selection::SelectionError;
-use crate::payments::{OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, Wallet, WalletError};
+use crate::payments::{
+    OnlineWallet, OrderHandling, SpendableCoins, SyncOptions, SyncedState, WaitingError, Wallet, WalletError,
+};
 use crate::program::ids::TypedTxid;
 use crate::program::options::{FeeOptions, Paying, pasted};
 use crate::program::outbid::warn_if_held_back;
@@ -64,10 +66,10 @@ struct Replacing<'a> {
 
 impl<'a> Replacing<'a> {
     fn new(mut session: Session<'a>, options: &'a ChangeWaiting, txid: Txid) -> Result<Replacing<'a>> {
-        let Session { online, snapshot, .. } = &mut session;
-        let waiting = WaitingPayment::find(txid, online)?;
-        let order = online.wallet.import(&waiting.transaction, Answer::Accepted)?;
-        let (spent, spendable) = find_coins(online, snapshot, &waiting, order)?;
+        let Session { online, synced, .. } = &mut session;
+        let waiting = WaitingPayment::find(online, synced, txid)?;
+        let order = synced.import(&online.wallet, &waiting.transaction, Answer::Accepted)?;
+        let (spent, spendable) = find_coins(online, synced, &waiting, order)?;
         let incremental = fees::for_replacement(&mut online.nodes)?;
         let to_beat = waiting.to_beat(&spent, incremental);
         let pricing = urgent_pricing(&options.paying.fee, &mut online.nodes)?.for_replacement();
@@ -112,7 +114,7 @@ impl<'a> Replacing<'a> {
     }
 
     fn attempt(&self) -> Option<&Attempt> {
-        self.session.online.wallet.book.order(self.order).ok()?.attempt(&self.waiting.txid)
+        self.session.synced.book().order(self.order).ok()?.attempt(&self.waiting.txid)
     }
 
     fn sign_and_send(mut self, draft: Draft) -> Result<Printed> {
@@ -136,21 +138,22 @@ fn urgent_pricing(fee: &FeeOptions, nodes: &mut Nodes) -> Result<Pricing, Wallet
 /// wallet alone cannot spend them.
 fn find_coins(
     online: &mut OnlineWallet,
-    snapshot: &Snapshot,
+    synced: &SyncedState,
     waiting: &WaitingPayment,
     order: OrderId,
 ) -> Result<(Vec<OwnedCoin>, SpendableCoins), WalletError> {
     let OnlineWallet { wallet, nodes } = online;
+    let snapshot = &synced.snapshot;
     let inputs = &waiting.transaction.inputs;
     let policies = &wallet.file.state().policies;
     let known = inputs.first().and_then(|input| policies.get(&input.witness.policy.hash()));
     let Some(name) = known.map(|known| known.name.clone()) else {
         let spent = waiting.own_coins(snapshot)?;
         let (coins, change_to) = (others(wallet, snapshot, waiting), wallet.lock_back(snapshot, &spent)?);
-        return Ok((spent, SpendableCoins { coins, change_to, ..wallet.own_spendable(snapshot)? }));
+        return Ok((spent, SpendableCoins { coins, change_to, ..SpendableCoins::of_wallet(wallet, snapshot)? }));
     };
-    let attempts: Vec<Txid> = wallet.book.order(order)?.attempts().iter().map(|attempt| attempt.txid).collect();
-    let mut spendable = wallet.spendable_under(nodes, &name, &attempts)?;
+    let attempts: Vec<Txid> = synced.book().order(order)?.attempts().iter().map(|attempt| attempt.txid).collect();
+    let mut spendable = SpendableCoins::of_policy(wallet, synced, nodes, &name, &attempts)?;
     let is_spent = |coin: &OwnedCoin| spends(&waiting.transaction, coin.outpoint);
     let (spent, others): (Vec<OwnedCoin>, Vec<OwnedCoin>) = spendable.coins.into_iter().partition(is_spent);
     if spent.len() != inputs.len() {
@@ -175,7 +178,7 @@ pub(crate) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
     let consent = options.change.paying.consent;
     let session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
     let mut old = Replacing::new(session, &options.change, txid)?;
-    refuse_if_paid_otherwise(&old.session.online.wallet, &txid)?;
+    refuse_if_paid_otherwise(&old.session.synced, &txid)?;
 
     let change = change_of(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
     let pays_itself = pays_itself(&mut old.session.online.wallet, &old.waiting, &old.spendable)?;
@@ -222,12 +225,12 @@ pub(crate) fn bump(context: &Context, options: &Bump) -> Result<Printed> {
 }
 
 /// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.
-fn refuse_if_paid_otherwise(wallet: &Wallet, txid: &Txid) -> Result<(), WalletError> {
-    let review = wallet.review();
-    let stuck = wallet.book.order_with(txid).filter(|order| review.status(order).needs_attempt());
+fn refuse_if_paid_otherwise(synced: &SyncedState, txid: &Txid) -> Result<(), WalletError> {
+    let review = synced.review();
+    let stuck = synced.book().order_with(txid).filter(|order| review.status(order).needs_attempt());
 
     match stuck.zip(stuck.and_then(|order| review.substitute(order))) {
-        Some((order, txid)) => Err(wallet.with_reference(OrderError::MaybePaid { order: order.id(), txid })),
+        Some((order, txid)) => Err(synced.with_reference(OrderError::MaybePaid { order: order.id(), txid })),
         None => Ok(()),
     }
 }
@@ -314,8 +317,14 @@ pub(crate) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Print
     let sync_options = SyncOptions { orders, ..context.sync_options(Scope::Coins) };
     let mut session = Session::begin(context, context.online()?, consent, sync_options)?;
 
-    let Session { online, lock, .. } = &mut session;
-    let Wallet { book, view, .. } = &online.wallet;
+    let Session { online, synced, lock, .. } = &mut session;
+    let book = synced.book();
+    let view = synced.view();
+    let can_spend = |txid| {
+        book.graph().get(txid).is_some_and(|paid| {
+            paid.inputs.iter().all(|input| online.wallet.is_mine_or_policy(&input.witness.policy.hash()))
+        })
+    };
     if let Some(order) = book.order_with(&txid).filter(|_| !view.is_confirmed(&txid)) {
         let id = order.id();
         let review = book.review(view);
@@ -332,13 +341,11 @@ pub(crate) fn cancel(context: &Context, options: &ChangeWaiting) -> Result<Print
             (Some(other), Some(receipt))
                 if order.is_cancelled() && other.is_cancellation && other.txid != txid && view.has(&other.txid) =>
             {
-                return Ok(Sent::before(&online.wallet, &receipt).print(context));
+                return Ok(Sent::before(synced, &receipt).print(context));
             }
             (Some(current), _) if view.has(&current.txid) && !current.is_cancellation => txid = current.txid,
-            (Some(current), _) if !view.is_confirmed(&current.txid) && online.wallet.can_spend(&current.txid) => {
-                txid = current.txid
-            }
-            _ => return stop_sending(context, options, (&mut online.wallet, lock), id, txid),
+            (Some(current), _) if !view.is_confirmed(&current.txid) && can_spend(&current.txid) => txid = current.txid,
+            _ => return stop_sending(context, options, &mut online.wallet, synced, lock, id, txid),
         }
     }
     replace(Replacing::new(session, options, txid)?)
@@ -356,21 +363,23 @@ struct Lost {
 fn stop_sending(
     context: &Context,
     options: &ChangeWaiting,
-    (wallet, lock): (&mut Wallet, &FileLock),
+    wallet: &mut Wallet,
+    synced: &mut SyncedState,
+    lock: &FileLock,
     id: OrderId,
     txid: Txid,
 ) -> Result<Printed> {
     let consent = options.paying.consent;
-    if !wallet.book.order(id)?.is_cancelled() && !consent.dry_run {
+    if !synced.book().order(id)?.is_cancelled() && !consent.dry_run {
         let question =
             format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
         prompt::agree(&question, consent.yes, "nothing was dropped")?;
-        wallet.record(lock, Event::Cancel(id))?;
+        synced.record(wallet, lock, Event::Cancel(id))?;
     }
 
-    let order = wallet.book.order(id)?;
+    let order = synced.book().order(id)?;
     let dropped = order.is_cancelled();
-    let status = wallet.review().status(order);
+    let status = synced.review().status(order);
     let text = match status {
         Status::Cancelled => format!("Dropped {txid}: it cannot confirm."),
         _ if dropped => format!(
@@ -415,9 +424,10 @@ pub(crate) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
     let txid = options.payment.resolve(context)?;
     let consent = options.paying.consent;
     let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
-    let Session { online, snapshot, .. } = &mut session;
-    let waiting = WaitingPayment::find(txid, online)?;
-    refuse_if_paid_otherwise(&online.wallet, &txid)?;
+    let Session { online, synced, .. } = &mut session;
+    let waiting = WaitingPayment::find(online, synced, txid)?;
+    refuse_if_paid_otherwise(synced, &txid)?;
+    let snapshot = &synced.snapshot;
     let output = waiting.best_output(&online.wallet, snapshot)?;
 
     // Here a rate that the owner names is that of child and ancestors together.
@@ -425,7 +435,7 @@ pub(crate) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         Some(rate) => Pricing::flat(rate, RateSource::Given),
         None => urgent_pricing(&options.paying.fee, &mut online.nodes)?,
     };
-    let paid = waiting.prepare_child(&mut pricing, online, snapshot)?;
+    let paid = waiting.prepare_child(&mut pricing, synced, &mut online.nodes)?;
     pricing.raise_to(step_above(paid, fees::for_replacement(&mut online.nodes)?));
     let wanted = pricing.usual().rate;
     if paid >= wanted {
@@ -453,7 +463,7 @@ pub(crate) fn speed_up(context: &Context, options: &ChangeWaiting) -> Result<Pri
         ),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
-    if let Some(order) = online.wallet.book.order_with(&txid).filter(|_| !online.wallet.view.has(&txid)) {
+    if let Some(order) = synced.book().order_with(&txid).filter(|_| !synced.view().has(&txid)) {
         summary.push(format!("The node lacks that transaction, so this sends both, and pays order {}.", order.id()));
     }
     let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };

@@ -590,11 +590,11 @@ impl<'a> Swap<'a> {
             Some(transaction) => transaction,
             None => {
                 give.remember(lock, &name, &self.policies[0])?;
-                let snapshot = give.wallet.sync_locked(lock, &mut give.nodes, sync_options)?;
+                let synced = give.wallet.sync_locked(lock, &mut give.nodes, sync_options)?;
                 if give.look(&self.policies[0])?.is_paid(amount) {
                     return Ok(SwapProgress::look_again());
                 }
-                let transaction = give.fund(&snapshot, self.policies[0].hash(), amount)?;
+                let transaction = give.fund(&synced, self.policies[0].hash(), amount)?;
                 // Written down before it is sent: after a crash the same payment is sent again, and not a second one.
                 self.file.state.funding = Some(transaction.clone());
                 self.file.save()?;

@@ -29,7 +29,7 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
 use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
-    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, Wallet, WalletError, change_policy,
+    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
@@ -89,14 +89,14 @@ pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.online()?;
     let Source { piles, there, mut reasons, holdings, lock: _other } =
         Source::open(context, options, &mut online.wallet, &mut online.nodes)?;
-    let (lock, snapshot) = online.lock_and_sync(context.sync_options_for_paying(options.paying.consent))?;
+    let (lock, mut synced) = online.lock_and_sync(context.sync_options_for_paying(options.paying.consent))?;
     let mut pricing = Pricing::ask(options.paying.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
     let planned = plan(&mut pricing, &mut online.nodes, to, &piles)?;
     let prices = planned.iter().map(|(_, priced)| priced.price).collect();
 
-    let payments = sign_what_fits(context, &online.wallet, planned, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet, &synced, planned, &mut reasons)?;
     let remaining = |holding: Holding| holding.without(payments.iter().map(|(payment, _)| payment));
     let policies: Vec<Holding> = holdings.into_iter().filter_map(remaining).collect();
     if payments.is_empty() {
@@ -105,7 +105,7 @@ pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
     let batch = Batch { payments, there, reasons, policies, prices, limit, wording };
-    batch.carry_out(context, (&mut online, &lock, &snapshot), options.paying.consent, None)
+    batch.carry_out(context, &mut online, &mut synced, &lock, options.paying.consent, None)
 }
 
 /// As many payments as necessary, each with its signer: a transaction has room for some hundred coins, all of one kind. Coins that are not worth
@@ -144,10 +144,11 @@ const MAX_STORED_BYTES: usize = 10_000_000;
 pub(super) fn sign_what_fits(
     context: &Context,
     wallet: &Wallet,
+    synced: &SyncedState,
     planned: Vec<(&dyn Signer, PricedPayment)>,
     reasons: &mut Vec<String>,
 ) -> Result<Vec<(Payment, Transaction)>> {
-    let mut bytes: usize = wallet.book.graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
+    let mut bytes: usize = synced.book().graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
     let fitting = planned.iter().take_while(|(_, priced)| {
         bytes += priced.payment.size;
         bytes <= MAX_STORED_BYTES
@@ -244,12 +245,12 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet,
     // `--background` does not apply to the other wallet.
     let sync_options = SyncOptions { is_background: false, ..context.sync_options_for_paying(options.paying.consent) };
     let lock = other.lock()?;
-    let snapshot = other.sync_locked(&lock, nodes, sync_options)?;
+    let synced = other.sync_locked(&lock, nodes, sync_options)?;
 
-    let (piles, holdings) = of_policies(context, &mut other, path, nodes)?;
+    let (piles, holdings) = of_policies(context, &mut other, &synced, path, nodes)?;
     let held = Amount::checked_sum(holdings.iter().map(|holding| holding.amount)).ok_or(NodesError::Overflow)?;
     let frozen = &other.file.state().frozen;
-    let source = Source::new(other.account, &snapshot, frozen, &wallet.params, (piles, held))?;
+    let source = Source::new(other.account, &synced.snapshot, frozen, &wallet.params, (piles, held))?;
     Ok(Source { holdings, lock: Some(lock), ..source })
 }
 
@@ -371,6 +372,7 @@ impl Holding {
 fn of_policies(
     context: &Context,
     other: &mut Wallet,
+    synced: &SyncedState,
     path: &Path,
     nodes: &mut Nodes,
 ) -> Result<(Vec<Pile>, Vec<Holding>), WalletError> {
@@ -392,7 +394,7 @@ fn of_policies(
         }
         let (wallet, name) = (command_for(path), shell::word(&policy));
         let alone = format!("{wallet} send ADDRESS max --from {name}");
-        let (reason, command) = match other.spendable_under(nodes, &policy, &[]) {
+        let (reason, command) = match SpendableCoins::of_policy(other, synced, nodes, &policy, &[]) {
             Ok(SpendableCoins { signer, coins, input_size, .. }) => {
                 piles.extend(signer.map(|signer| Pile { signer: Box::new(signer), coins, input_size }));
                 ("unconfirmed, frozen, still locked, or not worth the fee".to_owned(), alone)
@@ -491,7 +493,9 @@ impl Batch {
     pub fn carry_out(
         self,
         context: &Context,
-        (online, lock, snapshot): (&mut OnlineWallet, &FileLock, &Snapshot),
+        online: &mut OnlineWallet,
+        synced: &mut SyncedState,
+        lock: &FileLock,
         consent: Consent,
         advice: Option<&str>,
     ) -> Result<Printed> {
@@ -507,7 +511,7 @@ impl Batch {
         agree(&context.notices, &mut summary, self.wording.1, consent)?;
 
         let (accepted, doubt) =
-            if consent.dry_run { (self.payments.len(), None) } else { self.send(context, online, lock, snapshot)? };
+            if consent.dry_run { (self.payments.len(), None) } else { self.send(context, online, synced, lock)? };
         let attempted = accepted + usize::from(doubt.is_some());
 
         let mut transactions = Vec::new();
@@ -536,12 +540,12 @@ impl Batch {
         &self,
         context: &Context,
         online: &mut OnlineWallet,
+        synced: &mut SyncedState,
         lock: &FileLock,
-        snapshot: &Snapshot,
     ) -> Result<(usize, Option<WalletError>)> {
         let mut progress = Progress::start(&context.notices);
         let mut accepted = 0;
-        let sent = online.send_transfers(lock, snapshot, &self.payments, &mut || {
+        let sent = synced.send_transfers(online, lock, &self.payments, &mut || {
             accepted += 1;
             show_progress(&mut progress, "sent", accepted, self.payments.len());
         });

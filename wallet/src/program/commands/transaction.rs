@@ -20,8 +20,7 @@ use super::{Printed, look};
 use crate::ledger::{Ending, Entry, Label, OwnedCoin, Snapshot, readable, saturating_sum};
 use crate::orders::Status;
 use crate::payments::dates::Dates;
-use crate::payments::fees::WaitingError;
-use crate::payments::{OnlineWallet, Wallet};
+use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, history};
 use crate::policies::UnixTime;
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::flow::{Flow, Row, counted};
@@ -112,12 +111,13 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let txid = options.txid.resolve(context)?;
 
     // A look first: it tells which addresses are the wallet's.
-    let (OnlineWallet { mut wallet, mut nodes }, snapshot) = look(context, Scope::History)?;
+    let (OnlineWallet { mut wallet, mut nodes }, synced) = look(context, Scope::History)?;
+    let snapshot = &synced.snapshot;
     let entry = snapshot.history.iter().find(|entry| entry.txid == txid);
     let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
-    let status = wallet.book.order_with(&txid).map(|order| wallet.review().status(order));
+    let status = synced.book().order_with(&txid).map(|order| synced.review().status(order));
     let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
-    let info = match describe_absent(&wallet, &mut nodes, &snapshot, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
+    let info = match describe_absent(&wallet, &synced, &mut nodes, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
         Ok(info) => info,
         Err(NodesError::Refused { .. }) if let Some(entry) = entry.filter(|entry| entry.height.is_some()) => {
             return Ok(show_pruned(context, &wallet, entry));
@@ -134,7 +134,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let winner = if lost { winner_against(&mut wallet, &mut nodes, &txid)? } else { None };
     let place = info.place.as_ref().filter(|place| place.in_active_chain);
     let owners = context.owners();
-    let inputs = inputs_of(&mut wallet, &owners, &snapshot, &info)?;
+    let inputs = inputs_of(&mut wallet, &owners, snapshot, &info)?;
     let mut outputs = Vec::new();
     for output in &info.vout {
         let coin = OutPoint { txid, index: output.n };
@@ -142,7 +142,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         let state = match place {
             _ if lost => Some(CoinState::Lost),
             None => Some(CoinState::Waiting),
-            Some(_) => is_unspent(&mut nodes, &snapshot, coin, part.ours)
+            Some(_) => is_unspent(&mut nodes, snapshot, coin, part.ours)
                 .map(|is_unspent| if is_unspent { CoinState::Unspent } else { CoinState::Spent }),
         };
         outputs.push(Part { state, ..part });
@@ -168,22 +168,22 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    let remedy = shown.remedy(&wallet, &snapshot).map(|remedy| remedy.line(&context.command()));
+    let remedy = shown.remedy(&synced).map(|remedy| remedy.line(&context.command()));
     Ok(Printed::new(context, &shown, shown.text(remedy)))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
 fn show_pruned(context: &Context, wallet: &Wallet, entry: &Entry) -> Printed {
     let Entry { txid, height, time, net, fee, confirmations, .. } = *entry;
-    let label = wallet.label_of(entry);
-    let recipients = wallet.recipients_of(entry);
+    let label = history::label_of(wallet, entry);
+    let recipients = history::recipients_of(wallet, entry);
 
     let mut lines = vec![format!("{net} TALLY for this wallet")];
     lines.extend(height.map(|height| describe_block(height, time, confirmations)));
     lines.extend(entry.is_ours.then(|| format!("Fee: {fee} TALLY, which is included")));
     lines.extend(recipients.iter().map(|address| format!("To: {address}")));
     lines.extend(label.iter().map(|label| format!("Label: {label}")));
-    lines.extend(wallet.memo_of(&txid).map(|memo| format!("Memo: {memo}")));
+    lines.extend(history::memo_of(wallet, &txid).map(|memo| format!("Memo: {memo}")));
     lines.push("\nThe node no longer has this block, so it cannot show the inputs and outputs.".to_owned());
     lines.push(format!("\nTransaction {txid}"));
 
@@ -223,17 +223,17 @@ fn winner_against(wallet: &mut Wallet, nodes: &mut Nodes, txid: &Txid) -> Result
 }
 
 /// A transaction that the wallet has stored, and that the node does not have.
-fn describe_absent(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, txid: &Txid) -> Option<TransactionInfo> {
-    let transaction = wallet.book.graph().get(txid).filter(|_| !wallet.view.has(txid))?;
+fn describe_absent(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes, txid: &Txid) -> Option<TransactionInfo> {
+    let transaction = synced.book().graph().get(txid).filter(|_| !synced.view().has(txid))?;
     let spent = |coin: &OutPoint| {
-        let own = snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
+        let own = synced.snapshot.coins.iter().find(|own| own.outpoint == *coin).map(OwnedCoin::output);
         own.or_else(|| {
             let parent =
-                wallet.book.graph().get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
+                synced.book().graph().get(&coin.txid).cloned().or_else(|| nodes.raw_transaction(&coin.txid).ok())?;
             parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
         })
     };
-    let fee = wallet.book.attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
+    let fee = synced.book().attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
     Some(TransactionInfo {
         fee: fee.filter(|fee| *fee > Amount::ZERO),
         ..describe(transaction, &wallet.params.address_prefix, spent)
@@ -310,15 +310,15 @@ impl ShownTransaction {
     }
 
     /// How this wallet can pay more. A recipient who has added a child already must raise the fee of that child.
-    fn remedy(&self, wallet: &Wallet, snapshot: &Snapshot) -> Option<AdvisedCommand> {
+    fn remedy(&self, synced: &SyncedState) -> Option<AdvisedCommand> {
         if self.is_paid_by_us() {
-            return Some(AdvisedCommand::Bump(transaction_to_bump(wallet, self.txid)));
+            return Some(AdvisedCommand::Bump(transaction_to_bump(synced, self.txid)));
         }
 
-        let received = snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
+        let received = synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
         Some(match received.map(|coin| coin.spent_by).min()? {
             None => AdvisedCommand::SpeedUp(ShownTxid::Short(self.txid)),
-            Some(child) => AdvisedCommand::Bump(transaction_to_bump(wallet, child)),
+            Some(child) => AdvisedCommand::Bump(transaction_to_bump(synced, child)),
         })
     }
 

@@ -100,7 +100,7 @@ fn coins_of_wallet(source: &Source, options: Global, lists_all: bool) -> program
 
     // Looking must not carry a payment to the other side of a split.
     let options = SyncOptions { orders: OrderHandling::Observe, ..context.sync_options(Scope::Coins) };
-    let snapshot = wallet.sync(&mut nodes, options)?;
+    let snapshot = wallet.sync(&mut nodes, options)?.snapshot;
 
     let describe = |coin: &OwnedCoin| AddressUtxo {
         txid: coin.outpoint.txid,

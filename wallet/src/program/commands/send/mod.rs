@@ -24,7 +24,7 @@ use super::paying::Session;
 use super::{Printed, confirming};
 use crate::ledger::{Label, saturating_sum, sum};
 use crate::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
-use crate::payments::{OnlineWallet, SyncOptions};
+use crate::payments::{Funds, OnlineWallet, SyncOptions};
 use crate::policies::PolicyUseError;
 use crate::program::ids::{TypedCoin, resolve_coins};
 use crate::program::options::{Paying, pasted};
@@ -192,11 +192,9 @@ fn read_request(session: &mut Session<'_>, args: &Send, payees: &[Payee]) -> Res
 /// How much money a `max` could mean.
 fn balances_for_max(session: &mut Session<'_>, options: &Options) -> Result<Balances> {
     let OnlineWallet { wallet, nodes } = &mut session.online;
-    let (coins, withheld) = match options.from.and_then(|lock| wallet.file.state().policies.get(&lock)) {
-        Some(known) => {
-            wallet.available_policy_coins(nodes, &known.policy, &[]).map(|funds| (funds.coins, funds.withheld))?
-        }
-        None => (wallet.spendable(&session.snapshot), wallet.withheld(&session.snapshot)),
+    let Funds { coins, withheld, .. } = match options.from.and_then(|lock| wallet.file.state().policies.get(&lock)) {
+        Some(known) => Funds::of_policy(wallet, &session.synced, nodes, &known.policy, &[])?,
+        None => Funds::of_wallet(wallet, &session.synced.snapshot),
     };
 
     let before = saturating_sum([sum(&coins), withheld.waiting]);

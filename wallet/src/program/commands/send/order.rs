@@ -4,7 +4,7 @@
 use super::Instruction;
 use crate::files::waiter::Waiter;
 use crate::orders::{Caller, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step};
-use crate::payments::{Wallet, WalletError};
+use crate::payments::{SyncedState, Wallet, WalletError};
 use crate::program::commands::paying::Session;
 use crate::program::{Result, prompt};
 
@@ -54,8 +54,9 @@ impl UnpaidOrder {
 /// afterwards.
 pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -> Result<FoundOrder> {
     let wallet = &session.online.wallet;
+    let synced = &session.synced;
     let notices = &session.context.notices;
-    let review = wallet.review();
+    let review = synced.review();
     let caller = caller_of(session);
     let Instruction { request, coins: named_coins, .. } = instruction;
     let coins = if named_coins.is_empty() { CoinChoice::ByWallet } else { CoinChoice::ByOwner };
@@ -83,7 +84,7 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
         Step::Report(receipt) => FoundOrder::AlreadySent(receipt),
         Step::Begin { conflicts_with } => FoundOrder::ToPay(UnpaidOrder::New { conflicts_with, coins }),
         Step::Sign(id) => {
-            let is_new_agreement = wallet.book.is_new_agreement(wallet.book.order(id)?, request, named_coins);
+            let is_new_agreement = synced.book().is_new_agreement(synced.book().order(id)?, request, named_coins);
             let coins = if is_new_agreement { coins } else { CoinChoice::AsBefore };
             FoundOrder::ToPay(UnpaidOrder::Existing { id, coins })
         }
@@ -93,15 +94,15 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
 pub(super) fn caller_of(session: &Session<'_>) -> Caller {
     let wallet = &session.online.wallet;
     let can_be_asked = !session.consent.yes && !session.consent.dry_run && wallet.account.can_sign();
-    Caller { doubts: doubts_of_owner(wallet), can_be_asked, pays_anyway: false }
+    Caller { doubts: doubts_of_owner(wallet, &session.synced), can_be_asked, pays_anyway: false }
 }
 
 /// The owner has no reason to doubt an order that goes well while another command waits for it.
-fn doubts_of_owner(wallet: &Wallet) -> Vec<OrderId> {
-    let has_setback = |id| wallet.book.order(id).is_ok_and(|order| wallet.review().status(order).is_setback());
+fn doubts_of_owner(wallet: &Wallet, synced: &SyncedState) -> Vec<OrderId> {
+    let has_setback = |id| synced.book().order(id).is_ok_and(|order| synced.review().status(order).is_setback());
     let is_doubted =
-        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, wallet.book.reference(*id)) || has_setback(*id);
-    wallet.earlier_doubts.iter().copied().filter(is_doubted).collect()
+        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, synced.book().reference(*id)) || has_setback(*id);
+    synced.earlier_doubts().iter().copied().filter(is_doubted).collect()
 }
 
 /// Asks before it pays an order that the owner may have paid in another way.
@@ -110,14 +111,14 @@ pub(super) fn ask_about_substitute(
     caller: &Caller,
     step: Result<Step, OrderError>,
 ) -> Result<Step> {
-    let wallet = &session.online.wallet;
+    let synced = &session.synced;
     let (order, reason) = match step {
         Err(OrderError::MaybePaid { order, txid }) if caller.can_be_asked => {
             (order, format!("Your later transaction {txid} pays a recipient of order {order}."))
         }
         Ok(Step::Sign(id)) if !caller.pays_anyway => {
-            let order = wallet.book.order(id)?;
-            let Some(spot) = wallet.review().blind_spot(order, &wallet.blind_spots) else {
+            let order = synced.book().order(id)?;
+            let Some(spot) = synced.review().blind_spot(order, synced.blind_spots()) else {
                 return Ok(Step::Sign(id));
             };
             if !caller.can_be_asked {
@@ -125,7 +126,7 @@ pub(super) fn ask_about_substitute(
             }
             (id, format!("The wallet cannot tell whether you have paid order {id} in another way, because {spot}."))
         }
-        step => return Ok(step.map_err(|error| wallet.with_reference(error))?),
+        step => return Ok(step.map_err(|error| synced.with_reference(error))?),
     };
 
     session.context.notices.say(reason);

@@ -8,7 +8,7 @@ use super::Instruction;
 use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
 use super::selection::select_coins;
 use crate::orders::{Caller, CoinChoice, OrderError, OrderId, OrderRef, Recipient, Status, Step};
-use crate::payments::Wallet;
+use crate::payments::{SyncedState, Wallet};
 use crate::program::commands::paying::Session;
 use crate::program::commands::{Printed, confirming};
 use crate::program::options::{Paying, pasted};
@@ -43,10 +43,10 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
     online.nodes.limit_calls(args.wait.call_limit_before());
     let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
 
-    let wallet = &session.online.wallet;
+    let synced = &session.synced;
     let caller = Caller { pays_anyway: args.anyway, ..caller_of(&session) };
-    let id = wallet.check_reference(args.order)?;
-    let step = match wallet.review().retry(id, &caller) {
+    let id = synced.check_reference(args.order)?;
+    let step = match synced.review().retry(id, &caller) {
         Err(OrderError::Finished { .. }) => return Ok(report_finished(session, id, args.wait)),
         step => ask_about_substitute(&session, &caller, step)?,
     };
@@ -54,7 +54,7 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
         return confirming::report_earlier(session, &receipt, args.wait);
     }
 
-    let instruction = instruction_of(wallet, id)?;
+    let instruction = instruction_of(&session.online.wallet, synced, id)?;
     let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
     let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
 
@@ -63,8 +63,8 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
 }
 
 /// What the owner has said when they made this order.
-fn instruction_of(wallet: &Wallet, order: OrderId) -> Result<Instruction> {
-    let request = wallet.review().request_of(wallet.book.order(order)?);
+fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Result<Instruction> {
+    let request = synced.review().request_of(synced.book().order(order)?);
 
     let payee = |paid: &Recipient| Payee {
         address: wallet.address_to(paid.to),
@@ -84,19 +84,20 @@ fn instruction_of(wallet: &Wallet, order: OrderId) -> Result<Instruction> {
 
 /// Prints an order of which only the outcome is left.
 fn report_finished(session: Session<'_>, order: OrderId, wait: WaitArgs) -> Printed {
-    let Session { context, online, lock, consent, .. } = session;
+    let Session { context, online, synced, lock, consent } = session;
     drop(lock);
 
     // An older wallet file has the outcome only if the order had a purpose.
     let wallet = &online.wallet;
     let find_archived = || wallet.archived_receipts(None).ok()?.into_iter().rfind(|old| old.order == Some(order));
-    let outcome = wallet.book.outcome(order);
+    let outcome = synced.book().outcome(order);
     let archived = if outcome.is_none() { find_archived() } else { None };
 
     let report = json!({ "order": order, "finished": true });
     let failure = match outcome.or(archived.as_ref().map(|receipt| receipt.status)) {
         Some(Status::Settled) if wait.wait.is_some() && !consent.dry_run => {
-            confirming::wait_for_finished(context, online, order, archived.map(|receipt| receipt.txid), wait).err()
+            confirming::wait_for_finished(context, online, synced, order, archived.map(|receipt| receipt.txid), wait)
+                .err()
         }
         Some(Status::Settled) => None,
         Some(status) => Some(ProgramError::EndedUnpaid { order, status }),

@@ -15,7 +15,7 @@ use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating
 use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef};
 use crate::payments::plan::{Payment, Request};
 use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
-use crate::payments::{OnlineWallet, SpendableCoins, Wallet, WalletError};
+use crate::payments::{OnlineWallet, SpendableCoins, SyncedState, Wallet, WalletError, history, why_not_spendable};
 use crate::program::Result;
 use crate::program::commands::paying::{Draft, Session, describe};
 use crate::program::options::FeeOptions;
@@ -32,27 +32,27 @@ pub(super) fn select_coins(
     order: UnpaidOrder,
     fee: &FeeOptions,
 ) -> Result<Draft> {
-    let Session { context, online, snapshot, consent, .. } = session;
+    let Session { context, online, synced, consent, .. } = session;
     let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
-    let earlier = order.earlier().map(|id| online.wallet.book.order(id)).transpose()?;
+    let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
     let replaced: Vec<Txid> = earlier.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
     let reference = earlier.map(|order| order.reference());
     let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
-    let agreement = kept.and_then(|order| online.wallet.book.agreement(order));
+    let agreement = kept.and_then(|order| synced.book().agreement(order));
 
     let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     if consent.yes {
-        pricing.exclude_strangers(&online.wallet, snapshot);
+        pricing.exclude_strangers(synced);
     }
 
     // If others must sign too, a retried order gets a draft, like its replacement would.
     let mut spendable = match &from {
-        Some(name) => online.wallet.spendable_under(&mut online.nodes, name, &replaced)?,
-        None => online.wallet.own_spendable(snapshot)?,
+        Some(name) => SpendableCoins::of_policy(&mut online.wallet, synced, &mut online.nodes, name, &replaced)?,
+        None => SpendableCoins::of_wallet(&mut online.wallet, &synced.snapshot)?,
     };
 
-    let earlier_change = replaced.last().and_then(|last| change_of_draft(&online.wallet, last));
+    let earlier_change = replaced.last().and_then(|last| change_of_draft(&online.wallet, synced, last));
     let target = Request {
         recipients: request.terms.recipients.clone(),
         rate: pricing.usual().rate,
@@ -61,12 +61,12 @@ pub(super) fn select_coins(
         limit: fee.limit(),
         must_spend: match agreement {
             Some(_) => Vec::new(),
-            None => take_named(&online.wallet, snapshot, &mut spendable, &named_coins)?,
+            None => take_named(&online.wallet, &synced.snapshot, &mut spendable, &named_coins)?,
         },
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let mut planner = Planner { online, snapshot, pricing };
+    let mut planner = Planner { online, synced, pricing };
     let priced = match agreement.as_ref().zip(reference) {
         Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
         None => planner
@@ -83,7 +83,7 @@ pub(super) fn select_coins(
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
-        None => summary.extend(reused(&online.wallet, &names, &payees)),
+        None => summary.extend(reused(&online.wallet, synced, &names, &payees)),
     }
 
     if let Some(balances) = &mut request.options.balances {
@@ -109,7 +109,7 @@ fn take_named(
 ) -> Result<Vec<OwnedCoin>> {
     let named = Vec::from_iter(named.iter().copied().collect::<BTreeSet<OutPoint>>());
     let coins = spendable.named_coins(&named, |outpoint| match &spendable.signer {
-        None => wallet.why_not(snapshot, outpoint),
+        None => why_not_spendable(wallet, snapshot, outpoint),
         Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
     })?;
 
@@ -122,7 +122,7 @@ fn take_named(
 
 struct Planner<'a> {
     online: &'a mut OnlineWallet,
-    snapshot: &'a Snapshot,
+    synced: &'a mut SyncedState,
     pricing: Pricing,
 }
 
@@ -160,24 +160,24 @@ impl Planner<'_> {
         mut request: Request,
         coins: &[OwnedCoin],
     ) -> Result<PricedPayment, WalletError> {
-        let Planner { online, snapshot, pricing } = self;
+        let Planner { online, synced, pricing } = self;
         let usual = pricing.plan(&mut online.nodes, &request, coins)?;
         let Some(earlier) = earlier else { return Ok(usual) };
 
-        let exclude = |wallet: &Wallet, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
+        let exclude = |synced: &SyncedState, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
             let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-            wallet
+            synced
                 .review()
-                .coins_that_exclude(wallet.book.order(earlier)?, &coins)
-                .map_err(|error| wallet.with_reference(error))
+                .coins_that_exclude(synced.book().order(earlier)?, &coins)
+                .map_err(|error| synced.with_reference(error))
         };
-        if exclude(&online.wallet, &usual.payment.spent).is_ok() {
+        if exclude(synced, &usual.payment.spent).is_ok() {
             return Ok(usual);
         }
 
         let all = [&request.must_spend, coins].concat();
-        online.wallet.learn_ancestors(&mut online.nodes, snapshot, &all)?;
-        let needed = exclude(&online.wallet, &all)?;
+        synced.learn_ancestors(&online.wallet, &mut online.nodes, &all)?;
+        let needed = exclude(synced, &all)?;
 
         let (needed, others): (Vec<_>, Vec<_>) =
             coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
@@ -187,9 +187,9 @@ impl Planner<'_> {
 }
 
 /// The change address of an unsigned attempt. With it, the command prints the same transaction again.
-fn change_of_draft(wallet: &Wallet, txid: &Txid) -> Option<LockHash> {
-    wallet.book.attempts().find(|attempt| attempt.txid == *txid && attempt.is_draft())?;
-    wallet.book.graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
+fn change_of_draft(wallet: &Wallet, synced: &SyncedState, txid: &Txid) -> Option<LockHash> {
+    synced.book().attempts().find(|attempt| attempt.txid == *txid && attempt.is_draft())?;
+    synced.book().graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
 }
 
 /// What the owner sees before they agree.
@@ -236,9 +236,9 @@ fn labels_of(payees: &[Payee]) -> ChangeSet {
 }
 
 /// A warning for each address that was paid before. An address with a name is meant to be paid again, and gets none.
-fn reused(wallet: &Wallet, names: &Names, payees: &[Payee]) -> Vec<String> {
+fn reused(wallet: &Wallet, synced: &SyncedState, names: &Names, payees: &[Payee]) -> Vec<String> {
     let mut seen = BTreeSet::new();
-    let paid = wallet.paid_before(&payees.iter().map(|payee| payee.address.lock).collect::<Vec<_>>());
+    let paid = history::paid_before(wallet, synced, &payees.iter().map(|payee| payee.address.lock).collect::<Vec<_>>());
     let warning = |address: &Address| {
         let time = paid.get(&address.lock).filter(|_| names.of(&address.lock).is_none())?;
         let which = if payees.len() == 1 { "this address".to_owned() } else { address.to_string() };

@@ -14,11 +14,11 @@ use tally_primitives::units::Amount;
 use tally_rpc::address::{AddressHistory, AddressTransaction, AddressUtxos};
 use tally_rpc::client::{Client, ClientError};
 
-use super::{Result, Wallet};
-use crate::keys::{KeyPath, Keychain};
+use crate::keys::{Addresses, KeyPath, Keychain};
 use crate::ledger::{
-    ChangeSet, KnownBlock, Ledger, OwnedCoin, Record, Rows, Snapshot, Update, saturating_sum, spendable, sum,
+    ChangeSet, KnownBlock, Ledger, OwnedCoin, Record, Snapshot, State, Update, saturating_sum, spendable, sum,
 };
+use crate::payments::Result;
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError};
 
 /// A wallet with no more coins than this is scanned as usual.
@@ -27,22 +27,30 @@ const COINS_AT_ONCE: usize = 200;
 /// The excerpt starts again if a block arrives between two answers.
 const MAX_ATTEMPTS: u32 = 20;
 
-impl Wallet {
+pub struct ExcerptQuery<'a> {
+    pub amount: Amount,
+    /// The content of the wallet file.
+    pub state: &'a State,
+    pub coinbase_maturity: u32,
+}
+
+impl ExcerptQuery<'_> {
     /// `None` if the wallet needs a complete scan.
-    pub(super) fn look_for_excerpt(
-        &mut self,
-        amount: Amount,
-        rows: Rows,
+    pub(super) fn scan(
+        &self,
+        derived: &mut Addresses,
+        ledger: &mut Ledger,
         nodes: &mut Nodes,
     ) -> Result<Option<Snapshot>> {
-        let row = |keychain| (0..rows[keychain].horizon()).map(move |index| KeyPath { keychain, index });
-        let paths: Vec<KeyPath> = Keychain::ALL.into_iter().flat_map(row).collect();
+        let paths_of =
+            |keychain| (0..self.state.rows[keychain].horizon()).map(move |index| KeyPath { keychain, index });
+        let paths: Vec<KeyPath> = Keychain::ALL.into_iter().flat_map(paths_of).collect();
         if paths.len() > MAX_ADDRESSES || nodes.light_client().is_some() {
             return Ok(None);
         }
-        let addresses = paths.into_iter().map(|path| self.address_at(path)).collect::<Result<Vec<_>>>()?;
+        let addresses = paths.into_iter().map(|path| derived.address(path)).collect::<Result<Vec<_>, _>>()?;
 
-        let update = match nodes.ask(|node| self.fetch_excerpt(node, &addresses, amount)) {
+        let update = match nodes.ask(|node| self.fetch_excerpt(node, &addresses, derived)) {
             Ok(Some(update)) => update,
             Ok(None) | Err(NodesError::Refused { .. }) => return Ok(None),
             Err(error) => return Err(error.into()),
@@ -54,8 +62,8 @@ impl Wallet {
         }
 
         // Otherwise the transactions of an earlier excerpt would count as lost in a reorg.
-        self.ledger = Ledger::default();
-        let snapshot = self.ledger.apply(update).ok_or(NodesError::Overflow)?;
+        *ledger = Ledger::default();
+        let snapshot = ledger.apply(update).ok_or(NodesError::Overflow)?;
         Ok(Some(Snapshot { changes, ..snapshot }))
     }
 
@@ -63,14 +71,14 @@ impl Wallet {
         &self,
         node: &Client,
         addresses: &[Address],
-        amount: Amount,
+        derived: &Addresses,
     ) -> Result<Option<Update>, ClientError> {
-        let state = self.file.state();
+        let state = self.state;
         let stored: Vec<Txid> = state.book.graph().0.keys().chain(state.noted.keys()).copied().collect();
 
         for _ in 0..MAX_ATTEMPTS {
             let tip = node.best_block_hash()?;
-            let Some(coins) = self.fetch_enough_coins(node, addresses, amount)? else { return Ok(None) };
+            let Some(coins) = self.fetch_enough_coins(node, addresses, derived)? else { return Ok(None) };
             let mut transactions = fetch_confirmed(node, addresses, &stored)?;
             let mempool = node.address_history(addresses, Some(tip))?;
             if mempool.tip != tip {
@@ -83,7 +91,7 @@ impl Wallet {
                 return Ok(None);
             }
 
-            let records = transactions.into_iter().map(|transaction| self.record_of(transaction)).collect();
+            let records = transactions.into_iter().map(|transaction| record_of(derived, transaction)).collect();
             return Ok(Some(Update::whole(KnownBlock { height: mempool.height, hash: tip }, records, coins)));
         }
         Ok(None)
@@ -95,33 +103,32 @@ impl Wallet {
         &self,
         node: &Client,
         addresses: &[Address],
-        amount: Amount,
+        derived: &Addresses,
     ) -> Result<Option<Vec<OwnedCoin>>, ClientError> {
         let mut query = json!({ "addresses": addresses, "limit": COINS_AT_ONCE });
         let mut coins = Vec::new();
         let mut available = Amount::ZERO;
 
-        while available <= saturating_sum([amount, amount]) {
+        while available <= saturating_sum([self.amount, self.amount]) {
             let part: AddressUtxos = node.call("getaddressutxos", vec![query.clone()])?;
             let Some(next) = part.next else { return Ok(None) };
             query["after"] = json!(next);
 
             let first = coins.len();
             for utxo in part.utxos {
-                coins.extend(self.addresses.path_of(&utxo.address.lock).map(|path| OwnedCoin::from_utxo(utxo, path)));
+                coins.extend(derived.path_of(&utxo.address.lock).map(|path| OwnedCoin::from_utxo(utxo, path)));
             }
 
-            let free =
-                spendable(&coins[first..], part.height, self.params.coinbase_maturity, &self.file.state().frozen);
+            let free = spendable(&coins[first..], part.height, self.coinbase_maturity, &self.state.frozen);
             available = saturating_sum([available, sum(free.iter().filter(|coin| coin.height.is_some()))]);
         }
         Ok(Some(coins))
     }
+}
 
-    fn record_of(&self, transaction: AddressTransaction) -> Record {
-        let paths = transaction.addresses.iter().filter_map(|address| self.addresses.path_of(&address.lock)).collect();
-        Record::of(transaction, paths)
-    }
+fn record_of(derived: &Addresses, transaction: AddressTransaction) -> Record {
+    let paths = transaction.addresses.iter().filter_map(|address| derived.path_of(&address.lock)).collect();
+    Record::of(transaction, paths)
 }
 
 /// The addresses' history in the blocks of these transactions. Fails if the node does not know one of them.

@@ -4,50 +4,51 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 
-use super::Wallet;
-use super::view::fetch;
+use super::SyncedState;
 use crate::ledger::{Record, Snapshot};
 use crate::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Terms};
+use crate::payments::Wallet;
+use crate::payments::lookup::{fetch, policy_records};
 use crate::sources::{Nodes, Result};
 
-impl Wallet {
-    /// See [`Circumstances::earlier_payments`](crate::orders::Circumstances::earlier_payments).
-    pub(super) fn earlier_payments(&self, nodes: &mut Nodes, snapshot: &Snapshot, terms: &Terms) -> Vec<Txid> {
-        if terms.recipients.is_empty() {
-            return Vec::new();
-        }
-
-        // Without these, `retry` may only ask a needless question.
-        let of_policies = self.policy_records(nodes).unwrap_or_default();
-        let recent = self.ledger.since(snapshot.height.checked_sub_blocks(FINAL_DEPTH).unwrap_or_default());
-        let may_pay = |record: &&Record| {
-            let details = self.cache.details(&record.txid);
-            record.is_ours()
-                && Place::at(record.height, snapshot.height) != Place::Final
-                && details.is_none_or(|details| details.outputs.iter().any(|(_, lock)| terms.pays(lock)))
-        };
-        snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
+/// See [`Circumstances::earlier_payments`](crate::orders::Circumstances::earlier_payments).
+pub(super) fn earlier_payments(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, terms: &Terms) -> Vec<Txid> {
+    if terms.recipients.is_empty() {
+        return Vec::new();
     }
 
-    pub(super) fn blind_spots_of(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Vec<BlindSpot> {
-        let mut spots = Vec::from_iter(self.shorter_chain.clone());
-        if nodes.light_client().is_some() && !self.file.state().policies.is_empty() {
-            spots.push(BlindSpot::Policies);
-        }
-        spots.extend(snapshot.gap_until.map(BlindSpot::Snapshot));
-        spots
-    }
+    // Without these, `retry` may only ask a needless question.
+    let of_policies = policy_records(wallet, nodes).unwrap_or_default();
+    let recent = wallet.chain.ledger.since(snapshot.height.checked_sub_blocks(FINAL_DEPTH).unwrap_or_default());
+    let may_pay = |record: &&Record| {
+        let details = wallet.chain.cache.details(&record.txid);
+        record.is_ours()
+            && Place::at(record.height, snapshot.height) != Place::Final
+            && details.is_none_or(|details| details.outputs.iter().any(|(_, lock)| terms.pays(lock)))
+    };
+    snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
+}
 
+pub(super) fn blind_spots_of(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot) -> Vec<BlindSpot> {
+    let mut spots = Vec::from_iter(wallet.chain.tips.shorter_chain().cloned());
+    if nodes.light_client().is_some() && !wallet.file.state().policies.is_empty() {
+        spots.push(BlindSpot::Policies);
+    }
+    spots.extend(snapshot.gap_until.map(BlindSpot::Snapshot));
+    spots
+}
+
+impl SyncedState {
     /// Adds the transactions that may have paid a stuck order to the view, or to its blind spots.
-    pub(super) fn find_own_payments(&mut self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<()> {
-        for payment in self.later_payments(nodes, snapshot)? {
-            if self.cache.details(&payment.txid).is_none()
+    pub(super) fn find_own_payments(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<()> {
+        for payment in self.later_payments(wallet, nodes)? {
+            if wallet.chain.cache.details(&payment.txid).is_none()
                 && let Some(transaction) = self.stored_or_fetched(nodes, &payment.txid)?
             {
-                self.cache.learn(payment.txid, &transaction);
+                wallet.chain.cache.learn(payment.txid, &transaction);
             }
 
-            match self.cache.details(&payment.txid) {
+            match wallet.chain.cache.details(&payment.txid) {
                 Some(details) => {
                     let payees = Some(details.outputs.iter().map(|(_, lock)| *lock).collect());
                     self.view.own_payments.push(OwnPayment { payees, ..payment });
@@ -63,7 +64,7 @@ impl Wallet {
     }
 
     /// The wallet's transactions that may be later than a stuck order, without their recipients.
-    fn later_payments(&self, nodes: &mut Nodes, snapshot: &Snapshot) -> Result<Vec<OwnPayment>> {
+    fn later_payments(&self, wallet: &Wallet, nodes: &mut Nodes) -> Result<Vec<OwnPayment>> {
         let review = self.review();
         let is_stuck = |order: &&Order| review.status(order).needs_attempt();
         let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
@@ -71,8 +72,8 @@ impl Wallet {
             return Ok(Vec::new());
         }
 
-        let of_policies = self.policy_records(nodes)?;
-        let records = snapshot.waiting.iter().chain(self.ledger.records()).chain(&of_policies);
+        let of_policies = policy_records(wallet, nodes)?;
+        let records = self.snapshot.waiting.iter().chain(wallet.chain.ledger.records()).chain(&of_policies);
         let payments = records.filter(|record| record.is_ours()).map(|&Record { txid, height, time, .. }| OwnPayment {
             txid,
             height,

@@ -6,19 +6,21 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 
-use super::view::{MAX_READ, fetch};
-use super::{Result, Wallet};
-use crate::ledger::{OwnedCoin, Snapshot};
+use super::SyncedState;
+use crate::ledger::OwnedCoin;
 use crate::orders::{Event, Place, Stored};
+use crate::payments::lookup::{MAX_READ, fetch};
+use crate::payments::{Result, Wallet};
 use crate::sources::{Nodes, NodesError};
 
 /// An attempt adds ancestors of about this many bytes to the wallet file. If a conflict lies beyond them, only `abandon` ends the order.
 const MAX_BYTES: usize = 100_000;
 
-impl Wallet {
+impl SyncedState {
     /// Adds the ancestors that are not final to the book: first the wallet's own, then the nearest of the others. Light mode knows only its own.
-    pub fn learn_ancestors(&mut self, nodes: &mut Nodes, snapshot: &Snapshot, coins: &[OwnedCoin]) -> Result<()> {
-        let records = snapshot.waiting.iter().map(|record| (record.txid, record.height));
+    pub fn learn_ancestors(&mut self, wallet: &Wallet, nodes: &mut Nodes, coins: &[OwnedCoin]) -> Result<()> {
+        let tip = self.snapshot.height;
+        let records = self.snapshot.waiting.iter().map(|record| (record.txid, record.height));
         let mut own: BTreeMap<Txid, Option<Height>> =
             records.chain(coins.iter().map(|coin| (coin.outpoint.txid, coin.height))).collect();
 
@@ -28,13 +30,13 @@ impl Wallet {
         let mut ancestors: Vec<Stored> = Vec::new();
         let mut rewards = BTreeMap::new();
         let mut bytes = 0;
-        let is_final = |height: &Option<Height>| Place::at(*height, snapshot.height) == Place::Final;
+        let is_final = |height: &Option<Height>| Place::at(*height, tip) == Place::Final;
 
         while let Some(txid) = open.pop_front().filter(|_| seen.len() < MAX_READ && bytes < MAX_BYTES) {
             if self.book.graph().contains(&txid) || own.get(&txid).is_some_and(is_final) || !seen.insert(txid) {
                 continue;
             }
-            let height = match own.get(&txid).copied().map_or_else(|| height_of(nodes, &txid, snapshot.height), Ok) {
+            let height = match own.get(&txid).copied().map_or_else(|| height_of(nodes, &txid, tip), Ok) {
                 Ok(height) if !is_final(&height) => height,
                 Err(error) if error.is_unreachable() => break,
                 _ => continue,
@@ -47,12 +49,12 @@ impl Wallet {
                 continue;
             }
             let parents = transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
-            own.extend(self.ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
+            own.extend(wallet.chain.ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
             for parent in transaction.inputs.iter().map(|input| input.outpoint.txid) {
                 if own.contains_key(&parent) { open.push_front(parent) } else { open.push_back(parent) }
             }
             bytes += transaction.encoded_size();
-            self.view.places.insert(txid, Place::at(height, snapshot.height));
+            self.view.places.insert(txid, Place::at(height, tip));
             ancestors.push(transaction.into());
         }
 

@@ -1,27 +1,25 @@
-//! What a wallet knows about policies: its own keys in them, their names, their coins, and which of these it can spend alone (savings after their
-//! time lock, an inheritance). The change of payment channels belongs here too: the words lead to it, so every look finds it, in a wallet that was
-//! restored too early and in an old copy of the file.
+//! What a wallet knows about policies: its own keys in them, their names and their coins. The change of payment channels
+//! belongs here too. The recovery phrase leads to it, so every sync finds it, also in a wallet that was restored too
+//! early and in an old copy of the file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tally_primitives::address::Address;
-use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::keys::{PublicKey, SecretKey, Signature};
+use tally_primitives::hash::LockHash;
+use tally_primitives::keys::{PublicKey, SecretKey};
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 
-use super::partial::{PartialError, PartialInput, PartialTransaction};
-use super::plan::{OtherKeys, key_input};
-use super::{Result, Wallet, WalletError};
+use super::Wallet;
 use crate::events::WalletEvent;
 use crate::files::replace::FileLock;
 use crate::keys::{KeyPath, Keychain, KeysError};
-use crate::ledger::{ChangeSet, CoinStatus, KnownPolicy, OwnedCoin, Snapshot, Withheld, sum};
-use crate::policies::{AtHand, Condition, KeyNames, ME, NamedPolicy, PolicyUseError, Way, keys_of, short_text, ways};
+use crate::ledger::{ChangeSet, KnownPolicy, OwnedCoin, sum};
+use crate::payments::Result;
+use crate::payments::partial::{PartialInput, PartialTransaction};
+use crate::policies::{KeyNames, ME, NamedPolicy, keys_of};
 use crate::sources::{Nodes, coins_at};
 
-/// A wallet first looks for a key among this many addresses of each row.
+/// A wallet first looks for a key among this many addresses of each keychain.
 const LOOK_AHEAD: u32 = 200;
 /// If it is not there, among this many.
 const LOOK_FAR: u32 = 2000;
@@ -32,18 +30,9 @@ pub const POLICY_GAP: u32 = 200;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnKey {
-    /// In the row of keys for policies.
+    /// In the keychain for policies.
     Policy(u32),
     Address(KeyPath),
-}
-
-#[derive(Clone, Debug)]
-pub struct Funds {
-    pub height: Height,
-    /// Coins that nodes and owner allow to be spent. Their own policy may still forbid it.
-    pub coins: Vec<OwnedCoin>,
-    /// Coins of the same owner or policy that may not be spent now.
-    pub withheld: Withheld,
 }
 
 impl Wallet {
@@ -52,7 +41,7 @@ impl Wallet {
         let mut own = BTreeMap::new();
         self.derive_to(0)?;
         for key in keys {
-            if let Some(path) = self.addresses.path_of(&SpendingPolicy::Key(*key).hash()) {
+            if let Some(path) = self.chain.addresses.path_of(&SpendingPolicy::Key(*key).hash()) {
                 own.insert(*key, OwnKey::Address(path));
             }
         }
@@ -67,15 +56,6 @@ impl Wallet {
         Ok(own)
     }
 
-    /// Derives all addresses up to the gap, so that the wallet recognises them, and at least this many of each row.
-    pub(super) fn derive_to(&mut self, least: u32) -> Result<(), KeysError> {
-        for keychain in Keychain::ALL {
-            let index = self.file.state().rows[keychain].horizon().max(least).saturating_sub(1);
-            self.addresses.lock(KeyPath { keychain, index })?;
-        }
-        Ok(())
-    }
-
     /// Finds the wallet's keys in a transaction. A wallet that never sees a node does not know how many of its addresses are in use. So it looks
     /// further if the transaction spends coins of single keys.
     pub fn recognise(&mut self, partial: &PartialTransaction) -> Result<BTreeMap<PublicKey, OwnKey>, KeysError> {
@@ -83,7 +63,7 @@ impl Wallet {
         let locks: Vec<LockHash> = partial.inputs.iter().filter(single).map(|input| input.spent.lock).collect();
         if !locks.is_empty() {
             self.derive_to(LOOK_AHEAD)?;
-            if locks.iter().any(|lock| !self.addresses.contains(lock)) {
+            if locks.iter().any(|lock| !self.is_mine(lock)) {
                 self.derive_to(LOOK_FAR)?;
             }
         }
@@ -108,6 +88,11 @@ impl Wallet {
 
     pub fn policies(&self) -> impl Iterator<Item = &KnownPolicy> {
         self.file.state().policies.values()
+    }
+
+    /// Whether a lock is an address of this wallet or one of its policies.
+    pub fn is_mine_or_policy(&self, lock: &LockHash) -> bool {
+        self.is_mine(lock) || self.file.state().policies.contains_key(lock)
     }
 
     pub fn policy_named(&self, name: &str) -> Option<&KnownPolicy> {
@@ -163,14 +148,10 @@ impl Wallet {
 
     /// The wallet's name for an address: `this wallet`, or the name of a policy. Knows the addresses up to the gap after [`Wallet::own_keys`].
     pub fn name_of_lock(&self, lock: &LockHash) -> Option<String> {
-        match self.addresses.path_of(lock) {
+        match self.chain.addresses.path_of(lock) {
             Some(_) => Some("this wallet".to_owned()),
             None => self.file.state().policies.get(lock).map(|known| known.name.clone()),
         }
-    }
-
-    pub fn address_to(&self, lock: LockHash) -> Address {
-        Address::new(self.params.address_prefix.clone(), lock)
     }
 
     /// Returns the tip's height and the coins of these policies, whose paths mean nothing. Asks no node if there are no policies.
@@ -183,32 +164,6 @@ impl Wallet {
         let path = KeyPath { keychain: Keychain::Receive, index: 0 };
         let coins = answer.utxos.into_iter().filter(|utxo| locks.contains(&utxo.address.lock));
         Ok((answer.height, coins.map(|utxo| OwnedCoin::from_utxo(utxo, path)).collect()))
-    }
-
-    /// The coins of a policy that only the policy itself may keep from being spent. Coins of transactions that will be `replaced` count as unspent.
-    pub fn available_policy_coins(
-        &self,
-        nodes: &mut Nodes,
-        policy: &SpendingPolicy,
-        replaced: &[Txid],
-    ) -> Result<Funds> {
-        let (height, found) = self.policy_coins(nodes, std::slice::from_ref(policy))?;
-        let frozen = &self.file.state().frozen;
-        // A payment that no node accepts now keeps its coins, unless it is the one that will be replaced.
-        let reserved = self.review().reserved();
-        let is_promised = |outpoint: &OutPoint| reserved.get(outpoint).is_some_and(|by| !replaced.contains(by));
-        let (mut coins, mut withheld, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
-        for coin in found {
-            match coin.status(height, self.params.coinbase_maturity) {
-                CoinStatus::Confirmed if is_promised(&coin.outpoint) => {}
-                CoinStatus::Confirmed if frozen.contains(&coin.outpoint) => withheld.push(coin),
-                CoinStatus::Confirmed => coins.push(coin),
-                CoinStatus::Spent { by } if replaced.contains(&by) && coin.height.is_some() => coins.push(coin),
-                CoinStatus::Spent { .. } => {}
-                CoinStatus::Pending | CoinStatus::Immature { .. } => waiting.push(coin),
-            }
-        }
-        Ok(Funds { height, coins, withheld: Withheld { frozen: sum(&withheld), waiting: sum(&waiting) } })
     }
 
     /// A new public key for a policy with others. Warns if a wallet restored from the words would not look this far.
@@ -232,7 +187,7 @@ impl Wallet {
     }
 
     /// The keys for policies that the wallet recognises, with their numbers.
-    pub(super) fn policy_keys_in_reach(&self) -> impl Iterator<Item = (u32, PublicKey)> {
+    fn policy_keys_in_reach(&self) -> impl Iterator<Item = (u32, PublicKey)> {
         let count = self.file.state().policy_keys.saturating_add(self.file.state().policy_gap.max(POLICY_GAP));
         (0..count).map_while(|index| Some((index, self.account.policy_key(index).ok()?)))
     }
@@ -249,7 +204,7 @@ impl Wallet {
     ///
     /// A remembered policy may have another key under that name, because its text comes from another copy of the wallet. Then the owner means that
     /// copy's key.
-    pub(super) fn me(&self) -> Option<u32> {
+    fn me(&self) -> Option<u32> {
         let chosen = self.file.state().me;
         let called_me = |known: &KnownPolicy| known.own.get(&known.names.key(ME)?).copied();
         let called: Vec<u32> = self.policies().filter_map(called_me).collect();
@@ -275,76 +230,9 @@ impl Wallet {
         }
     }
 
-    /// The coins of the policy `name` that this wallet can spend alone in the next block. Coins of transactions that will be `replaced` count as
-    /// unspent. Others may have to sign a replacement too, as they did with the payment.
-    ///
-    /// Fails if others must sign a new payment, or if all coins are still locked.
-    pub fn spendable_under(&mut self, nodes: &mut Nodes, name: &str, replaced: &[Txid]) -> Result<SpendableCoins> {
-        let unknown = || PolicyUseError::Unknown { name: name.to_owned() };
-        let known = self.policy_named(name).ok_or_else(unknown)?.clone();
-        let own = self.own_keys(&keys_of(&known.policy).into_iter().collect())?;
-        let policy = known.policy;
-        let signature = |key: &PublicKey| own.contains_key(key).then(|| Signature::from_bytes([0; 64]));
-        // What others must add after all own keys have signed. Time locks do not count.
-        let needs_others = |way: &Way| -> Vec<Condition> {
-            let lacks = way.lacks(&policy, &AtHand { signature: &signature, ..AtHand::NOTHING });
-            lacks.into_iter().filter(|condition| !condition.is_time_lock()).collect()
-        };
-        let (alone, others): (Vec<Way>, Vec<Way>) =
-            ways(&policy).into_iter().partition(|way| needs_others(way).is_empty());
-        let missing = alone.is_empty().then(|| {
-            let missing = others.iter().map(|way| Condition::list(&needs_others(way), &known.names));
-            missing.collect::<Vec<_>>().join("; or ")
-        });
-        if let Some(missing) = missing.clone().filter(|_| replaced.is_empty()) {
-            return Err(PolicyUseError::NotAlone { name: name.to_owned(), missing }.into());
-        }
-        let ways = if missing.is_none() { alone } else { others };
-        let Funds { height: tip, coins, mut withheld } = self.available_policy_coins(nodes, &policy, replaced)?;
-        let (way, open) = best_way(&policy, ways, &coins, tip.next())?;
-        let locked = sum(&coins).checked_sub(sum(&open)).unwrap_or_default();
-        withheld.waiting = withheld.waiting.checked_add(locked).unwrap_or(withheld.waiting);
-        let is_relative = |condition: &Condition| matches!(condition, Condition::BlocksAfterCoin(_));
-        // Whether a new coin would have to wait.
-        let change_to = match way.lacks(&policy, &AtHand::NOTHING).iter().any(is_relative) {
-            // Not a change address: until the payment is confirmed, others who may spend the coins can replace it.
-            true => self.own_lock()?,
-            false => policy.hash(),
-        };
-        let key = |(key, place): (PublicKey, OwnKey)| Ok((key, self.secret_key(place)?));
-        let keys = own.into_iter().map(key).collect::<Result<_>>()?;
-        Ok(SpendableCoins {
-            title: Some(format!("{name}: {}", short_text(&policy, &known.names))),
-            coins: open,
-            withheld,
-            input_size: way.input_size(&policy),
-            change_to,
-            missing,
-            signer: Some(OtherKeys {
-                policies: [(policy.hash(), policy)].into(),
-                way: Some(way),
-                keys,
-                height: tip.next(),
-            }),
-        })
-    }
-
-    /// The wallet's own coins that may be spent now.
-    pub fn own_spendable(&mut self, snapshot: &Snapshot) -> Result<SpendableCoins> {
-        Ok(SpendableCoins {
-            title: None,
-            coins: self.spendable(snapshot),
-            withheld: self.withheld(snapshot),
-            input_size: key_input(),
-            change_to: self.change_lock()?,
-            missing: None,
-            signer: None,
-        })
-    }
-
     /// Remembers the policies that hold the change of channels, and returns the names of the new ones. Forgets those that it has named and that are
     /// empty. Without a node it finds nothing, and the next look tries again.
-    pub(super) fn find_rests(&self, nodes: &mut Nodes, changes: &mut ChangeSet) -> Vec<String> {
+    pub(crate) fn find_channel_change(&self, nodes: &mut Nodes, changes: &mut ChangeSet) -> Vec<String> {
         if nodes.light_client().is_some() {
             return Vec::new();
         }
@@ -375,70 +263,6 @@ impl Wallet {
             }
         }
         found
-    }
-}
-
-/// Coins that this wallet can spend alone: its own, or those of a policy.
-#[derive(Debug)]
-pub struct SpendableCoins {
-    /// The policy's name and text.
-    pub title: Option<String>,
-    /// The coins that can be spent in the next block.
-    pub coins: Vec<OwnedCoin>,
-    /// The others, which cannot be spent now.
-    pub withheld: Withheld,
-    /// The size of an input that spends one of the coins.
-    pub input_size: usize,
-    /// The lock that receives the change: the policy, unless the change would have to wait there again.
-    pub change_to: LockHash,
-    /// What others must add; `None` if this wallet can spend the coins alone.
-    pub missing: Option<String>,
-    /// The keys of the policy; `None` for the wallet's own coins.
-    pub signer: Option<OtherKeys>,
-}
-
-impl SpendableCoins {
-    /// The coins that the owner named. Fails if one of them cannot be spent, and `why_not` explains it.
-    pub fn named_coins(&self, names: &[OutPoint], why_not: impl Fn(OutPoint) -> WalletError) -> Result<Vec<OwnedCoin>> {
-        let find = |name: &OutPoint| self.coins.iter().find(|coin| coin.outpoint == *name).cloned();
-        names.iter().map(|name| find(name).ok_or_else(|| why_not(*name))).collect()
-    }
-
-    /// Whether the change stays under the policy.
-    pub fn keeps_change(&self) -> bool {
-        self.signer.as_ref().is_some_and(|signer| signer.policies.contains_key(&self.change_to))
-    }
-}
-
-/// The way that can spend the most money now (of equal ones the smallest), and the coins that it can spend.
-fn best_way(
-    policy: &SpendingPolicy,
-    ways: Vec<Way>,
-    coins: &[OwnedCoin],
-    height: Height,
-) -> Result<(Way, Vec<OwnedCoin>), PartialError> {
-    let mut locks = Vec::new();
-    let mut best: Option<(Amount, Way, Vec<OwnedCoin>)> = None;
-    for way in ways {
-        let mut open = Vec::new();
-        for coin in coins {
-            match way.time_lock(policy, height, coin.height) {
-                Some(opens) => locks.push(opens),
-                None => open.push(coin.clone()),
-            }
-        }
-        let value = sum(&open);
-        let size = |way: &Way| way.input_size(policy);
-        let is_better =
-            |(most, known, _): &(Amount, Way, _)| value > *most || value == *most && size(&way) < size(known);
-        if best.as_ref().is_none_or(is_better) {
-            best = Some((value, way, open));
-        }
-    }
-    let (_, way, open) = best.ok_or(PartialError::NotMine)?;
-    match locks.into_iter().min() {
-        Some(opens) if open.is_empty() => Err(PartialError::Locked { opens }),
-        _ => Ok((way, open)),
     }
 }
 

@@ -1,31 +1,81 @@
-//! Which address comes next. A wallet restored from its words stops looking after [`GAP_LIMIT`] addresses in a row that no block has paid. So the gap
-//! counts from the last *confirmed* payment: payments that were replaced or forgotten leave no trace.
-//!
-//! Payment requests are links (like BIP 321): `tallystick:ADDRESS?amount=12.5`.
+//! Which addresses are the wallet's, and which one comes next. A wallet that is restored from its recovery phrase stops
+//! looking after [`GAP_LIMIT`] addresses in a row that no block has paid. So the gap counts from the last *confirmed*
+//! payment: payments that were replaced or forgotten leave no trace.
 
-use core::fmt;
-use core::str::FromStr;
 use std::collections::BTreeSet;
 
-use tally_primitives::address::{Address, AddressError};
+use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
-use tally_primitives::params::Params;
-use tally_primitives::text::is_invisible;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
-use super::{Result, Wallet};
+use super::Wallet;
 use crate::events::WalletEvent;
-use crate::keys::{KeyPath, Keychain};
+use crate::keys::{KeyPath, Keychain, KeysError};
 use crate::ledger::{ChangeSet, GAP_LIMIT, Label, OwnedCoin, Snapshot};
+use crate::orders::Terms;
+use crate::payments::Result;
 
+/// Recognising addresses.
+impl Wallet {
+    /// Knows only the addresses that the wallet has derived: after a sync, all up to the gap.
+    pub fn is_mine(&self, lock: &LockHash) -> bool {
+        self.chain.addresses.contains(lock)
+    }
+
+    pub fn is_change(&self, lock: &LockHash) -> bool {
+        self.chain.addresses.path_of(lock).is_some_and(|path| path.keychain == Keychain::Change)
+    }
+
+    /// The path of an address, if it is one of the wallet's.
+    pub fn path_of(&mut self, lock: &LockHash) -> Result<Option<KeyPath>> {
+        self.derive_to(0)?;
+        Ok(self.chain.addresses.path_of(lock))
+    }
+
+    pub fn address_at(&mut self, path: KeyPath) -> Result<Address> {
+        Ok(self.chain.addresses.address(path)?)
+    }
+
+    pub fn address_to(&self, lock: LockHash) -> Address {
+        Address::new(self.params.address_prefix.clone(), lock)
+    }
+
+    pub(crate) fn addresses_of(&self, locks: &BTreeSet<LockHash>) -> Vec<Address> {
+        locks.iter().map(|lock| self.address_to(*lock)).collect()
+    }
+
+    /// Derives all addresses up to the gap, so that the wallet recognises them, and at least this many of each keychain.
+    pub(super) fn derive_to(&mut self, least: u32) -> Result<(), KeysError> {
+        for keychain in Keychain::ALL {
+            let index = self.file.state().rows[keychain].horizon().max(least).saturating_sub(1);
+            self.chain.addresses.lock(KeyPath { keychain, index })?;
+        }
+        Ok(())
+    }
+
+    pub fn used_addresses(&self, snapshot: &Snapshot) -> BTreeSet<KeyPath> {
+        let waiting = snapshot.waiting.iter().flat_map(|record| record.paths.iter().copied());
+        self.chain.ledger.used_addresses().chain(waiting).collect()
+    }
+
+    pub fn terms_of(&self, transaction: &Transaction) -> Terms {
+        Terms::of(transaction, None, |lock| self.is_change(lock), &self.params.address_prefix)
+    }
+
+    pub fn pays_others(&self, terms: &Terms) -> bool {
+        terms.recipients.iter().any(|recipient| !self.is_mine(&recipient.to))
+    }
+}
+
+/// Giving out addresses.
 impl Wallet {
     /// The first address that was never paid. It stays the same until somebody pays it.
     pub fn unused_address(&mut self) -> Result<Address> {
-        let row = self.file.state().rows.receive;
-        let index = match row.next_unused() {
+        let keychain = self.file.state().rows.receive;
+        let index = match keychain.next_unused() {
             near if near < self.reach(Keychain::Receive) => near,
-            // Payments that were lost have moved the row on. An earlier address will do.
+            // Payments that were lost have moved the keychain on. An earlier address will do.
             far => self.unpaid(Keychain::Receive).unwrap_or(far),
         };
         let address = self.address_to_show(index)?;
@@ -38,7 +88,7 @@ impl Wallet {
         let paid = self.paid();
         let labels = self.file.state().address_labels.iter();
         let asked = labels.filter(|(_, known)| *known == label).filter_map(|(lock, _)| {
-            let path = self.addresses.path_of(lock)?;
+            let path = self.chain.addresses.path_of(lock)?;
             (path.keychain == Keychain::Receive && !paid.contains(&path)).then_some((path.index, *lock))
         });
         asked.min().map(|(_, lock)| self.address_to(lock))
@@ -48,7 +98,7 @@ impl Wallet {
     /// [`Wallet::mark_given_out`], marks it as given out. If a wallet restored from the words would not look that far,
     /// it is an older address that was never paid.
     pub fn own_lock(&mut self) -> Result<LockHash> {
-        Ok(self.addresses.lock(self.own_path(Keychain::Receive))?)
+        Ok(self.chain.addresses.lock(self.own_path(Keychain::Receive))?)
     }
 
     /// Marks the addresses that a transaction pays as given out, so that nobody else is asked to pay there.
@@ -59,9 +109,9 @@ impl Wallet {
     }
 
     /// What [`Wallet::mark_given_out`] changes, as far as the wallet has derived its addresses.
-    pub(super) fn given_out_by(&self, transaction: &Transaction) -> ChangeSet {
+    pub(crate) fn given_out_by(&self, transaction: &Transaction) -> ChangeSet {
         let mut changes = ChangeSet::default();
-        for path in transaction.outputs.iter().filter_map(|output| self.addresses.path_of(&output.lock)) {
+        for path in transaction.outputs.iter().filter_map(|output| self.chain.addresses.path_of(&output.lock)) {
             changes.merge(ChangeSet::revealed(path.keychain, path.index.saturating_add(1)));
         }
         changes
@@ -78,7 +128,7 @@ impl Wallet {
     }
 
     pub fn change_lock(&mut self) -> Result<LockHash> {
-        Ok(self.addresses.lock(self.own_path(Keychain::Change))?)
+        Ok(self.chain.addresses.lock(self.own_path(Keychain::Change))?)
     }
 
     /// The lock for change from `spent`. Coins on change addresses may be spent before they are confirmed. So if a coin in `spent` is from others,
@@ -96,10 +146,10 @@ impl Wallet {
 
     /// The first index that a wallet restored from the words would not look at.
     fn reach(&self, keychain: Keychain) -> u32 {
-        match self.ledger.blocks.is_empty() {
+        match self.chain.ledger.blocks.is_empty() {
             // Before the first look at the chain only the file knows.
             true => self.file.state().rows[keychain].used.saturating_add(GAP_LIMIT),
-            false => self.ledger.reach(keychain, GAP_LIMIT),
+            false => self.chain.ledger.reach(keychain, GAP_LIMIT),
         }
     }
 
@@ -119,16 +169,19 @@ impl Wallet {
 
     /// Addresses that were paid: in a block, in the mempool, or by a payment that the wallet remembers.
     fn paid(&self) -> BTreeSet<KeyPath> {
-        let mut paid: BTreeSet<KeyPath> = self.ledger.used_addresses().chain(self.waiting.iter().copied()).collect();
+        let mut paid: BTreeSet<KeyPath> =
+            self.chain.ledger.used_addresses().chain(self.chain.used_in_mempool.iter().copied()).collect();
         let outputs = self.file.state().book.graph().0.values().flat_map(|stored| &stored.transaction.outputs);
-        paid.extend(outputs.filter_map(|output| self.addresses.path_of(&output.lock)));
+        paid.extend(outputs.filter_map(|output| self.chain.addresses.path_of(&output.lock)));
         paid
     }
 
     /// The sum of the coins that a wallet restored from the words would not find. They lie beyond a gap that a reorganisation has opened, or on an
     /// address that was given out far ahead.
     pub fn out_of_reach(&self, snapshot: &Snapshot) -> Amount {
-        let (receive, change) = (self.reach(Keychain::Receive), self.reach(Keychain::Change));
+        let receive = self.reach(Keychain::Receive);
+        let change = self.reach(Keychain::Change);
+
         let is_far = |coin: &&OwnedCoin| {
             let reach = if coin.path.keychain == Keychain::Receive { receive } else { change };
             coin.height.is_some() && coin.spent_by.is_none() && coin.path.index >= reach
@@ -136,90 +189,3 @@ impl Wallet {
         Amount::checked_sum(snapshot.coins.iter().filter(is_far).map(|coin| coin.value)).unwrap_or_default()
     }
 }
-
-const SCHEME: &str = "tallystick:";
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PaymentRequest {
-    pub address: Address,
-    pub amount: Option<Amount>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum UriError {
-    #[error(transparent)]
-    Address(#[from] AddressError),
-    #[error("'{text}' in the link is not an amount{}", comma_note(text))]
-    Amount { text: String },
-    #[error("the link asks for '{name}', which this wallet does not know")]
-    Unknown { name: String },
-}
-
-fn comma_note(text: &str) -> &'static str {
-    if text.contains(',') { ": it has a comma where a point belongs" } else { "" }
-}
-
-impl PaymentRequest {
-    /// Refuses addresses of other networks.
-    pub fn parse_for(text: &str, params: &Params) -> Result<PaymentRequest, UriError> {
-        read(text, |address| Address::parse_for(address, params))
-    }
-
-    /// The text for a QR code. Capitals need less room, so an address without an amount is in capitals.
-    pub fn for_code(&self) -> String {
-        match self.amount {
-            None => self.address.to_string().to_uppercase(),
-            Some(_) => self.to_string(),
-        }
-    }
-}
-
-impl fmt::Display for PaymentRequest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{SCHEME}{}", self.address)?;
-        self.amount.map_or(Ok(()), |amount| write!(f, "?amount={amount}"))
-    }
-}
-
-impl FromStr for PaymentRequest {
-    type Err = UriError;
-
-    /// Reads a link or an address, as people paste it.
-    fn from_str(text: &str) -> Result<PaymentRequest, UriError> {
-        read(text, Address::parse_pasted)
-    }
-}
-
-fn read(text: &str, address_of: impl Fn(&str) -> Result<Address, AddressError>) -> Result<PaymentRequest, UriError> {
-    let text = text.replace(is_invisible, "");
-    let text = text.trim();
-    let (address, query) = match text.split_at_checked(SCHEME.len()) {
-        Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => {
-            // Mail programs and browsers add slashes, as in the address of a page.
-            let (address, query) = rest.split_once('?').unwrap_or((rest, ""));
-            (address.trim_matches('/'), query)
-        }
-        _ => (text, ""),
-    };
-    let mut amount = None;
-    for part in query.split('&').filter(|part| !part.is_empty()) {
-        let (name, value) = part.split_once('=').unwrap_or((part, ""));
-        match name.trim().to_ascii_lowercase().as_str() {
-            // A space within an amount may separate it from another number, so it is refused.
-            "amount" => {
-                let wrong = || UriError::Amount { text: value.to_owned() };
-                if amount.is_some() || !value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
-                    return Err(wrong());
-                }
-                amount = Some(value.parse().map_err(|_| wrong())?);
-            }
-            name if name.starts_with("req-") => return Err(UriError::Unknown { name: name.to_owned() }),
-            // Ignore the rest, such as labels and messages: the payment does not depend on them.
-            _ => {}
-        }
-    }
-    Ok(PaymentRequest { address: address_of(address)?, amount })
-}
-
-#[cfg(test)]
-mod tests;

@@ -1,0 +1,109 @@
+//! What a wallet knows about the chain, and remembers from one scan to the next. Nodes can provide the ledger again, so
+//! it is stored in a cache, and not in the wallet file.
+
+mod excerpt;
+mod tip_tracker;
+
+use std::collections::BTreeSet;
+
+use tally_primitives::hash::BlockHash;
+use tally_primitives::params::Params;
+use tally_primitives::units::Amount;
+
+use self::tip_tracker::TipTracker;
+use super::Result;
+use crate::events::{EventSink, FileEvent};
+use crate::files::cache::Cache;
+use crate::files::wallet_file::{FileError, WalletFile};
+use crate::keys::{Account, Addresses, KeyPath};
+use crate::ledger::{Ledger, Rows, Snapshot};
+use crate::sources::{Nodes, Scope, scan_chain};
+
+pub(super) use excerpt::ExcerptQuery;
+
+#[derive(Debug)]
+pub(super) struct ChainData {
+    /// The addresses that the wallet has derived so far, and therefore recognises.
+    pub addresses: Addresses,
+    /// The confirmed transactions and the coins of these addresses.
+    pub ledger: Ledger,
+    /// Keeps both on disk between commands.
+    pub cache: Cache,
+    pub tips: TipTracker,
+    /// The addresses in unconfirmed transactions.
+    pub used_in_mempool: BTreeSet<KeyPath>,
+    /// The tip at which the wallet last looked for the change of payment channels.
+    pub channels_checked_at: Option<BlockHash>,
+    /// Set while the ledger is only an excerpt, with enough coins for this amount.
+    excerpt_for: Option<Amount>,
+}
+
+impl ChainData {
+    pub fn empty(account: &Account, params: &Params, events: EventSink) -> ChainData {
+        ChainData {
+            addresses: Addresses::new(account, params.address_prefix.clone()),
+            ledger: Ledger::default(),
+            cache: Cache::empty(account, &params.genesis_hash()),
+            tips: TipTracker::new(events),
+            used_in_mempool: BTreeSet::new(),
+            channels_checked_at: None,
+            excerpt_for: None,
+        }
+    }
+
+    pub fn excerpt_for(&self) -> Option<Amount> {
+        self.excerpt_for
+    }
+
+    /// Replaces the addresses and the ledger by those on disk.
+    pub fn load(&mut self, file: &WalletFile, account: &Account, params: &Params) {
+        self.excerpt_for = None;
+        (self.cache, self.addresses, self.ledger) =
+            Cache::load(&file.path, account, &params.genesis_hash(), &params.address_prefix);
+    }
+
+    /// Brings the ledger up to date. It must not be an excerpt.
+    pub fn scan(&mut self, nodes: &mut Nodes, file: &WalletFile, keychains: Rows) -> Result<Snapshot> {
+        let book = &file.state().book;
+        let last_seen = self.ledger.blocks.last().map(|block| block.height);
+        self.tips.note_stored_tips(last_seen, book);
+        self.tips.remember_branch(&self.ledger);
+
+        let snapshot =
+            scan_chain(&mut self.addresses, &mut self.ledger, keychains, Scope::Coins, nodes, Some(&file.path))?;
+
+        self.tips.compare(nodes, &snapshot, Some(&self.ledger))?;
+        let is_behind = self.tips.is_hidden_by_gap(&snapshot, last_seen, book) || self.tips.is_node_behind();
+        Ok(Snapshot { is_behind, ..snapshot })
+    }
+
+    /// Replaces the ledger by an excerpt. Returns `None` if the wallet needs a complete scan.
+    pub fn scan_excerpt(&mut self, nodes: &mut Nodes, query: &ExcerptQuery<'_>) -> Result<Option<Snapshot>> {
+        let Some(snapshot) = query.scan(&mut self.addresses, &mut self.ledger, nodes)? else { return Ok(None) };
+        self.excerpt_for = Some(query.amount);
+
+        // An excerpt lacks transactions on every branch, so it cannot show that the node is on another one.
+        self.tips.note_stored_tips(None, &query.state.book);
+        self.tips.compare(nodes, &snapshot, None)?;
+        Ok(Some(Snapshot { is_behind: self.tips.is_node_behind(), ..snapshot }))
+    }
+
+    /// Writes the cache, unless another process has the wallet's lock: if two wrote at the same time, both results
+    /// would be lost. An unwritten cache only costs time.
+    pub fn save(&mut self, file: &mut WalletFile, snapshot: &Snapshot, events: &EventSink) {
+        let Ok(_lock) = file.try_lock() else { return };
+
+        // Another node knows more than one that is behind or lacks history.
+        let is_incomplete = snapshot.is_behind || snapshot.gap_until.is_some() || self.excerpt_for.is_some();
+        // Only the old cache shows that a shorter chain is another branch, or that a payment has left the chain.
+        let needs_old_cache = self.tips.shorter_chain().is_some() || file.has_unwritten_news();
+        if is_incomplete || needs_old_cache {
+            return;
+        }
+
+        let saved = self.cache.save(&file.path, &self.addresses, &mut self.ledger);
+        if let Err(error @ FileError::Occupied { .. }) = saved {
+            events.emit(FileEvent::CacheOccupied(error));
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Why an open wallet fails. The program adds hints and exit codes.
+
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::{Amount, FeeRate};
+
+use super::partial::PartialError;
+use super::plan::PaymentError;
+use super::selection::SelectionError;
+use crate::files::network::NetworkError;
+use crate::files::state_file::StateFileError;
+use crate::files::wallet_file::FileError;
+use crate::keys::KeysError;
+use crate::ledger::CoinError;
+use crate::orders::{BlindSpot, Order, OrderError, OrderId, OrderRef};
+use crate::policies::PolicyUseError;
+use crate::sources::NodesError;
+
+/// Of everything that an open wallet does.
+pub type Result<T, E = WalletError> = core::result::Result<T, E>;
+
+#[derive(Debug, thiserror::Error)]
+pub enum WalletError {
+    #[error(transparent)]
+    Network(#[from] NetworkError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error("nothing was sent, because the payment cannot be written down first: {0}")]
+    NotWritten(FileError),
+    #[error(transparent)]
+    Order(#[from] OrderError),
+    /// See [`SyncedState::with_reference`](super::SyncedState::with_reference).
+    #[error("{source}")]
+    Undecided { source: OrderError, order: OrderRef },
+    /// A cancelled payment may still confirm, and the new transaction does not conflict with it.
+    #[error("order {order} is being cancelled, but {source}")]
+    StillCancelling { source: OrderError, order: OrderId },
+    #[error("this wallet has no order {order}: that order belongs to another wallet, network, or copy of this file")]
+    ForeignOrder { order: OrderRef },
+    #[error(
+        "the wallet cannot tell whether you have paid order {} in another way, because {spot}: nothing was sent",
+        order.id()
+    )]
+    CannotTell { order: OrderRef, spot: BlindSpot },
+    #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
+    BeyondAgreement { order: OrderRef, problem: &'static str },
+    /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
+    #[error("{source}")]
+    Unanswered { source: Box<NodesError>, next_step: NextStep },
+    #[error(transparent)]
+    Keys(#[from] KeysError),
+    #[error(transparent)]
+    Nodes(#[from] NodesError),
+    #[error(transparent)]
+    Payment(#[from] PaymentError),
+    #[error(transparent)]
+    Policy(#[from] PolicyUseError),
+    #[error(transparent)]
+    Partial(#[from] PartialError),
+    #[error(transparent)]
+    StateFile(#[from] StateFileError),
+    #[error(transparent)]
+    Waiting(#[from] WaitingError),
+    #[error(transparent)]
+    Coin(#[from] CoinError),
+    #[error("this wallet has no coin {coin}")]
+    NoSuchCoin { coin: OutPoint },
+}
+
+/// What finishes an attempt that has got no answer.
+#[derive(Debug)]
+pub enum NextStep {
+    Retry(OrderRef),
+    ContinueContract {
+        command: String,
+    },
+    /// Any sync does that. `retry` refuses a cancelled order.
+    ResendCancellation,
+}
+
+impl WalletError {
+    pub fn unanswered(order: &Order, source: NodesError) -> WalletError {
+        let next_step = match order.contract() {
+            _ if order.is_cancelled() => NextStep::ResendCancellation,
+            Some(command) => NextStep::ContinueContract { command: command.to_owned() },
+            None => NextStep::Retry(order.reference()),
+        };
+        WalletError::Unanswered { source: Box::new(source), next_step }
+    }
+
+    /// Why no coins could be selected, if that is the failure.
+    pub fn selection(&self) -> Option<&SelectionError> {
+        match self {
+            WalletError::Payment(PaymentError::Selection(error)) => Some(error),
+            _ => None,
+        }
+    }
+
+    pub fn lacks_funds(&self) -> bool {
+        matches!(self.selection(), Some(SelectionError::NotEnough { .. }))
+    }
+
+    /// Adds to "not enough funds" how much the owner has frozen. Coin selection never sees frozen coins.
+    pub fn with_frozen(mut self, sum: Amount) -> WalletError {
+        if let WalletError::Payment(error) = &mut self
+            && let PaymentError::Selection(SelectionError::NotEnough { frozen, .. }) = error
+        {
+            *frozen = sum;
+        }
+        self
+    }
+}
+
+/// Why an unconfirmed transaction cannot be replaced or sped up.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum WaitingError {
+    #[error("neither the node nor this wallet knows a transaction {txid}")]
+    Unknown { txid: Txid },
+    #[error("{txid} is gone: {}", by.map_or_else(|| "a coin that it spends does not exist now".to_owned(), |by| format!("{by} replaced it")))]
+    Ended { txid: Txid, by: Option<Txid> },
+    #[error("{txid} is confirmed: it can no longer be changed")]
+    Confirmed { txid: Txid },
+    #[error("{txid} spends coins that are not this wallet's: only the payer can replace it")]
+    NotOurs { txid: Txid },
+    #[error(
+        "this transaction would replace {}, whose recipients would never be paid. To do that anyway, add --replace",
+        list(payments)
+    )]
+    Replaces { payments: Vec<Txid> },
+    #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
+    NothingForUs { txid: Txid },
+    #[error("the output of {txid} is already spent by {by}")]
+    SpentBy { txid: Txid, by: Txid },
+    #[error("the output of {txid} is already spent by {by}, which no node accepts now")]
+    SpentByUnsent { txid: Txid, by: Txid },
+    #[error("the node lacks {txid}, and the wallet does not send it, because it is unsigned or withdrawn")]
+    NotSendable { txid: Txid },
+    #[error("{txid} already pays {rate}, with its unconfirmed ancestors: {wanted} would not speed it up")]
+    FastEnough { txid: Txid, rate: FeeRate, wanted: FeeRate },
+    /// Change and other coins are not enough for a higher fee. The recipient's amount would be: see `--from-payment`.
+    #[error(transparent)]
+    NotEnough(PaymentError),
+    #[error("the fee of {txid} is unknown, because light mode cannot see the coins that others have spent in it")]
+    UnknownFee { txid: Txid },
+    #[error("no node accepts a replacement at {wanted}; it must pay {least}")]
+    TooLow { wanted: FeeRate, least: FeeRate },
+}
+
+pub fn list(payments: &[Txid]) -> String {
+    payments.iter().map(Txid::to_string).collect::<Vec<_>>().join(" and ")
+}

@@ -1,0 +1,121 @@
+//! The label, the recipients and the memo of a payment. The ledger lacks them, so the cache keeps them once a node has
+//! shown the transaction.
+
+use std::collections::BTreeSet;
+
+use tally_primitives::address::Address;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::OutPoint;
+
+use crate::events::ProgressEvent;
+use crate::keys::Keychain;
+use crate::ledger::{Entry, readable};
+use crate::payments::{SyncedState, Wallet};
+use crate::sources::{Nodes, known};
+
+/// More names would push the rest of the line out of sight.
+const MAX_NAMES: usize = 3;
+
+/// For each transaction a node reads a whole block. For more than this many the owner is told why it takes a while.
+const MANY: usize = 500;
+
+/// Whether the label of a payment depends on the transaction itwallet. Without any labels no transaction need be read.
+pub fn needs_details(wallet: &Wallet, entry: &Entry) -> bool {
+    let state = wallet.file.state();
+    let first = OutPoint { txid: entry.txid, index: 0 };
+    let last = OutPoint { txid: entry.txid, index: u32::MAX };
+    let has_labelled_output = || state.coin_labels.range(first..=last).next().is_some();
+
+    let has_any_labels = !state.address_labels.is_empty() || !state.coin_labels.is_empty();
+    let may_pay_labelled = entry.is_ours && has_any_labels;
+    !state.transaction_labels.contains_key(&entry.txid) && (may_pay_labelled || has_labelled_output())
+}
+
+/// Reads the transactions of these payments, unless they are in the cache. Some stay unknown, because pruned nodes keep only the newest blocks.
+pub fn read_details(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes, entries: &[&Entry]) {
+    let mut wanted: Vec<Txid> = Vec::new();
+    for entry in entries {
+        if wallet.chain.cache.details(&entry.txid).is_some() {
+            continue;
+        }
+        let noted = || wallet.file.state().noted.get(&entry.txid).map(|noted| &noted.transaction);
+        match synced.book().graph().get(&entry.txid).or_else(noted) {
+            Some(kept) => wallet.chain.cache.learn(entry.txid, kept),
+            None if entry.ended.is_none() => wanted.push(entry.txid),
+            None => {}
+        }
+    }
+
+    if wanted.len() > MANY {
+        wallet.events.emit(ProgressEvent::FetchingTransactions { count: wanted.len() });
+    }
+    for txid in wanted {
+        match known(nodes.raw_transaction(&txid)) {
+            Ok(Some(transaction)) => wallet.chain.cache.learn(txid, &transaction),
+            Ok(None) => {}
+            // The node has pruned this block, and so all older ones.
+            Err(_) => break,
+        }
+    }
+    wallet.chain.save(&mut wallet.file, &synced.snapshot, &wallet.events);
+}
+
+/// The label of a payment, or else the labels of its recipients. The labels of the coins that it spends do not matter.
+pub fn label_of(wallet: &Wallet, entry: &Entry) -> Option<String> {
+    let state = wallet.file.state();
+    if let Some(label) = state.transaction_labels.get(&entry.txid) {
+        return Some(label.to_string());
+    }
+
+    let mut names: Vec<String> = Vec::new();
+    for (coin, lock) in paid_by(wallet, entry) {
+        let label = coin.and_then(|coin| state.coin_labels.get(&coin)).or_else(|| state.address_labels.get(&lock));
+        let name = label.map(ToString::to_string);
+        names.extend(name.filter(|name| !names.contains(name)));
+    }
+    (!names.is_empty()).then(|| few(&names, MAX_NAMES))
+}
+
+/// Empty if the recipients are not known.
+pub fn recipients_of(wallet: &Wallet, entry: &Entry) -> Vec<Address> {
+    let mut locks: Vec<LockHash> = paid_by(wallet, entry).into_iter().map(|(_, lock)| lock).collect();
+    let mut seen = BTreeSet::new();
+    locks.retain(|lock| seen.insert(*lock));
+    locks.into_iter().map(|lock| wallet.address_to(lock)).collect()
+}
+
+/// The memo of a payment, in hex if it is not text. `None` if there is none, or if it is not known.
+pub fn memo_of(wallet: &Wallet, txid: &Txid) -> Option<String> {
+    let memo = &wallet.chain.cache.details(txid)?.memo;
+    let in_hex = || format!("0x{}", hex::encode(memo));
+    (!memo.is_empty()).then(|| readable(memo).map_or_else(in_hex, str::to_owned))
+}
+
+/// The outputs that matter: in a payment from this wallet those that are not change, in a payment from others those to this wallet.
+fn paid_by(wallet: &Wallet, entry: &Entry) -> Vec<(Option<OutPoint>, LockHash)> {
+    let Some(details) = wallet.chain.cache.details(&entry.txid) else {
+        // In a payment from others each address of the wallet was paid.
+        let paths = entry.paths.iter().filter(|_| !entry.is_ours);
+        return paths.filter_map(|path| Some((None, wallet.chain.addresses.known_lock(*path)?))).collect();
+    };
+
+    let keychain = |lock: &LockHash| wallet.chain.addresses.path_of(lock).map(|path| path.keychain);
+    let is_meant = |(_, lock): &(u32, LockHash)| match entry.is_ours {
+        true => keychain(lock) != Some(Keychain::Change),
+        false => keychain(lock).is_some(),
+    };
+    let mut outputs = details.outputs.clone();
+    if outputs.iter().any(is_meant) {
+        outputs.retain(is_meant);
+    }
+    let place = |(index, lock)| (Some(OutPoint { txid: entry.txid, index }), lock);
+    outputs.into_iter().map(place).collect()
+}
+
+/// The first names of a list, and how many more there are: `Anna, Bob and 3 more`.
+pub fn few(names: &[String], most: usize) -> String {
+    match names.split_at_checked(most) {
+        Some((first, rest)) if !rest.is_empty() => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
+    }
+}

@@ -1,0 +1,164 @@
+//! What the owner learns about orders: an event when an attempt arrives or disappears.
+
+use std::collections::BTreeMap;
+
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::units::Amount;
+use tally_rpc::error::FORBIDDEN;
+
+use crate::events::{Absence, Difference, Loss, Obstacle, Outcome, PaymentEvent};
+use crate::ledger::{ChangeSet, saturating_sum};
+use crate::orders::{Attempt, Fate, Order, Review, Status, StatusChange};
+use crate::payments::history::{Payees, payees_of};
+use crate::payments::notes::inherit_notes;
+use crate::payments::{SyncedState, Wallet};
+use crate::sources::NodesError;
+
+/// Why nodes have not accepted transactions that the wallet sent again.
+pub(super) type Refusals = BTreeMap<Txid, NodesError>;
+
+/// Emits an event for each status change. Labels and frozen coins move to the attempt that has arrived.
+pub(super) fn report_status_changes(
+    wallet: &Wallet,
+    synced: &SyncedState,
+    status_changes: &[StatusChange],
+    refusals: &Refusals,
+    is_for_contract: bool,
+) -> ChangeSet {
+    let review = synced.review();
+    let mut changes = ChangeSet::default();
+
+    for change in status_changes {
+        let txid = change.txid();
+        let Some(order) = synced.book().order_with(&txid) else { continue };
+        let Some(attempt) = order.attempt(&txid) else { continue };
+
+        let event = match change {
+            StatusChange::Arrived(_) => arrival_event(wallet, synced, order, attempt),
+            // The contract's command decides whether to send it.
+            StatusChange::Unsent(_) if is_for_contract && !refusals.contains_key(&txid) => None,
+            StatusChange::Unsent(_) => Some(unsent_event(wallet, synced, order, txid, refusals)),
+            StatusChange::Gone(_) => {
+                let is_gone = |other: &&Attempt| status_changes.contains(&StatusChange::Gone(other.txid));
+                let newest = order.payments().rfind(is_gone).map_or(txid, |newest| newest.txid);
+                let outcome = outcome_of_loss(wallet, synced, &review, order, attempt, newest);
+                Some(PaymentEvent::Gone { txid, cause: cause_of_loss(&review, attempt), outcome })
+            }
+        };
+        if let Some(event) = event {
+            wallet.events.emit(event);
+        }
+
+        let there = order.attempts().iter().rfind(|attempt| synced.view().has(&attempt.txid));
+        if let Some(there) = there.filter(|_| !matches!(change, StatusChange::Unsent(_))) {
+            changes.merge(inherit_notes(wallet, synced.book(), order, there.txid));
+        }
+    }
+    changes
+}
+
+fn arrival_event(wallet: &Wallet, synced: &SyncedState, order: &Order, attempt: &Attempt) -> Option<PaymentEvent> {
+    let replaces_another = order.attempts().iter().any(|other| other.is_expected() && other.was_accepted());
+    if attempt.was_accepted() && replaces_another {
+        // The event about that one names this one.
+        return None;
+    }
+
+    let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
+    let after = if attempt.is_withdrawn || was_refused {
+        Absence::NotSentAgain
+    } else if attempt.was_accepted() {
+        Absence::Lost
+    } else if attempt.is_cancellation {
+        Absence::UnansweredCancellation
+    } else {
+        Absence::UnansweredPayment
+    };
+
+    let amount = saturating_sum(payees_of(wallet, synced, &attempt.txid).into_values());
+    Some(PaymentEvent::Arrived { txid: attempt.txid, amount, after })
+}
+
+/// Only the outcome for the `newest` payment that is gone has advice.
+fn outcome_of_loss(
+    wallet: &Wallet,
+    synced: &SyncedState,
+    review: &Review<'_>,
+    order: &Order,
+    attempt: &Attempt,
+    newest: Txid,
+) -> Outcome {
+    let status = review.status(order);
+    let payees = payees_of(wallet, synced, &attempt.txid);
+
+    match (status, review.subject(order)) {
+        (Status::Pending | Status::Paid | Status::Settled | Status::Cancelling, _) if attempt.is_cancellation => {
+            Outcome::CancellationLost { is_paid: order.payments().any(|paid| synced.view().has(&paid.txid)) }
+        }
+        (Status::Pending | Status::Paid | Status::Settled | Status::Unsent, Some(new)) => {
+            Outcome::Replaced(difference(&payees, &payees_of(wallet, synced, &new.txid)))
+        }
+        (Status::Cancelling | Status::Cancelled, _) => Outcome::Cancelled,
+        (Status::Abandoned, _) => Outcome::Abandoned,
+        _ if order.terms().recipients.is_empty() => Outcome::OwnTransfer,
+        _ if attempt.txid != newest => Outcome::SameOrderAs(newest),
+        _ => Outcome::Unpaid {
+            order: order.id(),
+            amount: saturating_sum(payees.values().copied()),
+            partial: review.partial_payment(order).map(|other| difference(&payees, &payees_of(wallet, synced, &other))),
+            may_confirm: status != Status::Failed,
+            advice: synced.advice(review, order),
+        },
+    }
+}
+
+fn unsent_event(wallet: &Wallet, synced: &SyncedState, order: &Order, txid: Txid, refusals: &Refusals) -> PaymentEvent {
+    let refused_parent = synced.book().graph().inputs(&txid).map(|coin| coin.txid).find(|id| refusals.contains_key(id));
+
+    let obstacle = match (refusals.get(&txid), refused_parent) {
+        (None, _) => match order.contract() {
+            Some(command) => Obstacle::Contract { command: command.to_owned() },
+            None => Obstacle::ContractParent,
+        },
+        (Some(error), _) if error.is_unreachable() => return PaymentEvent::Unanswered { txid },
+        (Some(_), Some(parent)) => Obstacle::RefusedParent(parent),
+        (Some(NodesError::Refused { source, .. }), None) if source.code == FORBIDDEN => Obstacle::ReadOnlyUser,
+        (Some(_), None) => Obstacle::Refused { can_sign: wallet.account.can_sign() },
+    };
+    PaymentEvent::Unsent { txid, obstacle }
+}
+
+/// Nobody can say now what became of these attempts.
+pub(super) fn report_unanswered(wallet: &Wallet) {
+    report_unanswered_among(wallet, |_| true);
+}
+
+pub(super) fn report_unanswered_among(wallet: &Wallet, is_meant: impl Fn(&Txid) -> bool) {
+    for attempt in wallet.file.state().book.attempts() {
+        if attempt.is_unanswered() && !attempt.is_withdrawn && is_meant(&attempt.txid) {
+            wallet.events.emit(PaymentEvent::Unanswered { txid: attempt.txid });
+        }
+    }
+}
+
+fn cause_of_loss(review: &Review<'_>, attempt: &Attempt) -> Loss {
+    match review.fate(attempt.txid) {
+        Fate::Blocked { by: Some(by) } => Loss::DoubleSpent { by },
+        Fate::Held if attempt.is_withdrawn => Loss::LeftMempool,
+        Fate::Held => Loss::ParentWithheld,
+        _ => Loss::CoinMissing,
+    }
+}
+
+/// How the attempt that pays `new` differs from the one that it has replaced.
+fn difference(old: &Payees, new: &Payees) -> Difference {
+    let missing = |from: &Payees, to: &Payees| {
+        let less = |(lock, amount): (&LockHash, &Amount)| amount.checked_sub(to.get(lock).copied().unwrap_or_default());
+        saturating_sum(from.iter().filter_map(less))
+    };
+    match (missing(old, new), missing(new, old)) {
+        (Amount::ZERO, Amount::ZERO) => Difference::Same,
+        (Amount::ZERO, more) => Difference::More(more),
+        (less, _) => Difference::Less(less),
+    }
+}

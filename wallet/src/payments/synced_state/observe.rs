@@ -1,0 +1,251 @@
+//! Asks the nodes what the orders need to know: where their transactions are, which of their coins are missing, and who
+//! has spent these instead. This file only collects facts. [`crate::orders`] draws the conclusions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::{Input, OutPoint, Transaction};
+use tally_primitives::units::Height;
+
+use super::SyncedState;
+use super::substitutes::blind_spots_of;
+use crate::ledger::{Record, Snapshot, spends_any};
+use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, Place, Stored, View};
+use crate::payments::lookup::{ForeignHistory, fetch, find_rival, lock_of, successor_of};
+use crate::payments::{Result, Wallet};
+use crate::policies::UnixTime;
+use crate::sources::{Nodes, read_coins};
+
+pub struct Observation {
+    pub synced: SyncedState,
+    /// The attempts that the node lacks.
+    pub to_resend: Vec<Effect>,
+}
+
+/// Reads the stored orders, and finds out what the chain and the mempool say about them. `snapshot` is the result of
+/// the scan just before.
+pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Result<Observation> {
+    let keychain_of = |lock: &LockHash| wallet.chain.addresses.path_of(lock).map(|path| path.keychain);
+    let mut book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
+    let mut facts = Facts { now: UnixTime::now(), contracts: contracts(wallet), ..Facts::default() };
+    let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts)?;
+
+    if nodes.light_client().is_some() {
+        let is_hidden = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| !touches(wallet, paid));
+        let accepted = book.attempts().filter(|attempt| attempt.is_expected() && !attempt.is_unanswered());
+        view.hidden = accepted.map(|attempt| attempt.txid).filter(is_hidden).collect();
+    }
+    // The blocks that the node lacks may have these coins.
+    if snapshot.is_behind {
+        view.missing.clear();
+    }
+
+    book.note_tip(wallet.chain.tips.highest_tip());
+    let to_resend = book.handle(&mut view, Event::Viewed(facts))?;
+
+    let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
+    let earlier_doubts = book.doubts();
+    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_doubts };
+    synced.find_own_payments(wallet, nodes)?;
+    Ok(Observation { synced, to_resend })
+}
+
+impl SyncedState {
+    /// Scans and observes again within a command. Returns what to send again.
+    pub(crate) fn rescan(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Vec<Effect>> {
+        let snapshot = wallet.scan(nodes, wallet.chain.excerpt_for())?;
+        let Observation { synced, to_resend } = observe(wallet, nodes, snapshot)?;
+
+        *self = SyncedState { earlier_doubts: mem::take(&mut self.earlier_doubts), ..synced };
+        Ok(to_resend)
+    }
+}
+
+/// Also adds double spends to the book, and fees and completed drafts to the facts.
+fn build_view(
+    wallet: &Wallet,
+    nodes: &mut Nodes,
+    snapshot: &Snapshot,
+    book: &mut Book,
+    facts: &mut Facts,
+) -> Result<View> {
+    if book.orders().is_empty() {
+        return Ok(View::default());
+    }
+
+    // Where are the stored transactions?
+    let stored = book.graph().0.keys();
+    let parents = stored.clone().flat_map(|txid| book.graph().inputs(txid)).map(|coin| coin.txid);
+    let own = snapshot.waiting.iter().chain(wallet.chain.ledger.find(&stored.copied().chain(parents).collect()));
+    let mut records: BTreeMap<Txid, &Record> = own.map(|record| (record.txid, record)).collect();
+    let foreign = ask_about_foreign(wallet, nodes, book, &records, snapshot.height)?;
+    records.extend(foreign.records.iter().map(|(txid, record)| (*txid, record)));
+    let mut view = locate(book, |txid| records.get(txid).copied(), snapshot.height);
+
+    // Who has spent the coins of those that the node lacks?
+    let mut rivals = find_missing(wallet, nodes, snapshot, book, &mut view, &records, &foreign)?;
+    let own_rivals = wallet.chain.ledger.find(&rivals.iter().map(Transaction::txid).collect());
+    records.extend(own_rivals.into_iter().map(|record| (record.txid, record)));
+    for record in rivals.iter().filter_map(|rival| records.get(&rival.txid())) {
+        view.places.insert(record.txid, Place::at(record.height, snapshot.height));
+    }
+    rivals.extend(search_filters(wallet, nodes, book, &mut view, snapshot.height));
+    book.handle(&mut view, Event::Fetched(rivals.into_iter().map(Stored::from).collect()))?;
+
+    view.orphaned = find_orphaned(nodes, book, &view, snapshot.height)?;
+    facts.fees = view.places.keys().filter_map(|txid| Some((*txid, records.get(txid)?.fee))).collect();
+    for draft in book.attempts().filter(|attempt| attempt.is_draft() && view.has(&attempt.txid)) {
+        facts.completed.extend(fetch(nodes, &draft.txid)?);
+    }
+    Ok(view)
+}
+
+/// The policies that `swap` and `channel` have named, each with the command that continues it.
+fn contracts(wallet: &Wallet) -> Vec<(LockHash, String)> {
+    let command_for = |name: &str| match name.split_once('-')? {
+        (_, id) if id.len() != 8 || hex::decode(id).is_err() => None,
+        ("swap", _) => Some("swap next STATE".to_owned()),
+        ("channel", _) => Some("channel status STATE".to_owned()),
+        _ => None,
+    };
+    let policies = wallet.file.state().policies.iter();
+    policies.filter_map(|(lock, known)| Some((*lock, command_for(&known.name)?))).collect()
+}
+
+/// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack
+/// spends them too.
+fn search_filters(wallet: &Wallet, nodes: &mut Nodes, book: &Book, view: &mut View, tip: Height) -> Vec<Transaction> {
+    let Some(client) = nodes.light_client() else { return Vec::new() };
+    let is_visible = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| touches(wallet, paid));
+    let is_absent = |order: &&Order| order.payments().any(|paid| !view.has(&paid.txid) && is_visible(&paid.txid));
+    let Some(begun) = book.orders().iter().filter(is_absent).map(Order::height).min() else { return Vec::new() };
+
+    let absent = book.graph().0.iter().filter(|(txid, _)| !view.has(txid) && book.order_with(txid).is_none());
+    let inputs = absent.flat_map(|(_, stored)| &stored.transaction.inputs);
+    let inputs: Vec<Input> = inputs.filter(|input| !wallet.is_mine(&lock_of(input))).cloned().collect();
+    if inputs.is_empty() {
+        return Vec::new();
+    }
+
+    // Lower blocks were final when the order began, and had no double spend.
+    let from = begun.and_then(|height| height.checked_sub_blocks(FINAL_DEPTH)).unwrap_or_default();
+    let spenders = client.find_spenders(&inputs, from);
+    view.places.extend(spenders.iter().map(|found| (found.transaction.txid(), Place::at(Some(found.height), tip))));
+    spenders.into_iter().map(|found| found.transaction).collect()
+}
+
+fn touches(wallet: &Wallet, transaction: &Transaction) -> bool {
+    let paid = transaction.outputs.iter().map(|output| output.lock);
+    transaction.inputs.iter().map(lock_of).chain(paid).any(|lock| wallet.is_mine(&lock))
+}
+
+/// Asks about the locks that stored transactions spend from, unless the wallet's own history has those
+/// transactions.
+fn ask_about_foreign(
+    wallet: &Wallet,
+    nodes: &mut Nodes,
+    book: &Book,
+    own: &BTreeMap<Txid, &Record>,
+    tip: Height,
+) -> Result<ForeignHistory> {
+    let mut foreign = ForeignHistory::default();
+    if nodes.light_client().is_some() {
+        return Ok(foreign);
+    }
+
+    // The answer about the attempts usually shows their ancestors too.
+    let attempts: Vec<Txid> = book.attempts().map(|attempt| attempt.txid).collect();
+    for group in [attempts, book.graph().0.keys().copied().collect()] {
+        let known = locate(book, |txid| own.get(txid).copied().or(foreign.records.get(txid)), tip);
+        // An attempt needs its exact place, and an ancestor only some place.
+        let is_unknown =
+            |txid: &&Txid| !own.contains_key(txid) && (!known.has(txid) || book.order_with(txid).is_some());
+        let unknown = group.iter().filter(is_unknown).filter_map(|txid| book.graph().get(txid));
+
+        let locks = unknown.flat_map(|spender| &spender.inputs).map(lock_of);
+        let locks = locks.filter(|lock| !wallet.is_mine(lock) && !foreign.spenders.contains_key(lock));
+        foreign.fetch(wallet, nodes, locks.collect())?;
+    }
+    Ok(foreign)
+}
+
+/// Fills [`View::missing`], and returns the transactions that have spent those coins.
+fn find_missing(
+    wallet: &Wallet,
+    nodes: &mut Nodes,
+    snapshot: &Snapshot,
+    book: &Book,
+    view: &mut View,
+    records: &BTreeMap<Txid, &Record>,
+    foreign: &ForeignHistory,
+) -> Result<Vec<Transaction>> {
+    let open: Vec<(Txid, Input)> = book.review(view).open_inputs().map(|(by, input)| (by, input.clone())).collect();
+    let mut coins: BTreeMap<OutPoint, Option<Txid>> =
+        snapshot.coins.iter().filter(|_| !open.is_empty()).map(|coin| (coin.outpoint, coin.spent_by)).collect();
+
+    let asked = open.iter().map(|(_, input)| lock_of(input)).filter(|lock| foreign.spenders.contains_key(lock));
+    let asked = wallet.addresses_of(&asked.collect());
+    if !asked.is_empty() {
+        let found = read_coins(nodes, &asked)?.into_iter();
+        coins.extend(found.map(|coin| (OutPoint { txid: coin.txid, index: coin.index }, coin.spent_by)));
+    }
+
+    let mut rivals: Vec<Transaction> = Vec::new();
+    for (txid, input) in open {
+        let lock = lock_of(&input);
+        let path = wallet.chain.addresses.path_of(&lock);
+        let suspects: Vec<Txid> = match (coins.get(&input.outpoint), path, foreign.spenders.get(&lock)) {
+            (Some(None), ..) => continue,
+            (Some(Some(spender)), ..) => vec![*spender],
+            // Light mode cannot see this coin. It sees a rival only if that pays the wallet too.
+            (None, None, None) => {
+                rivals.extend(
+                    book.graph().get(&txid).and_then(|old| successor_of(wallet, nodes, old, &snapshot.waiting)),
+                );
+                continue;
+            }
+            // The chain does not have the transaction that made the coin.
+            (None, ..) if !records.contains_key(&input.outpoint.txid) => Vec::new(),
+            (None, None, Some(spenders)) => spenders.iter().rev().copied().collect(),
+            (None, Some(path), _) => {
+                let spenders =
+                    wallet.chain.ledger.records().filter(|record| record.is_ours() && record.paths.contains(&path));
+                spenders.map(|record| record.txid).collect()
+            }
+        };
+
+        view.missing.insert(input.outpoint);
+        let inputs = [input];
+        if !rivals.iter().any(|rival| spends_any(rival, &inputs)) {
+            rivals.extend(find_rival(
+                nodes,
+                &inputs,
+                suspects.into_iter().filter(|txid| !book.graph().contains(txid)),
+            )?);
+        }
+    }
+    Ok(rivals)
+}
+
+fn find_orphaned(nodes: &mut Nodes, book: &Book, view: &View, tip: Height) -> Result<BTreeSet<Txid>> {
+    let mut orphaned = BTreeSet::new();
+    for (txid, stored) in &book.graph().0 {
+        if let Some((height, block)) = stored.reward
+            && Place::at(Some(height), tip) == Place::Final
+            && book.graph().inputs(txid).any(|coin| view.missing.contains(&coin))
+            && nodes.block_hash(height)?.is_some_and(|other| other != block)
+        {
+            orphaned.insert(*txid);
+        }
+    }
+    Ok(orphaned)
+}
+
+/// A view with the places of the stored transactions.
+fn locate<'a>(book: &Book, record_of: impl Fn(&Txid) -> Option<&'a Record>, tip: Height) -> View {
+    let place = |txid: &Txid| Some((*txid, Place::at(record_of(txid)?.height, tip)));
+    let mut view = View { places: book.graph().0.keys().filter_map(place).collect(), ..View::default() };
+    view.add_ancestors(book.graph());
+    view
+}

@@ -1,0 +1,284 @@
+//! Drives the [state machine of the orders](crate::orders::Book::handle): turns commands and answers into its events,
+//! and carries out its effects.
+//!
+//! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
+//!
+//! The answer may never come: the connection breaks, or the program is killed. So every sync sends again what the
+//! node lacks (`sync/orders.rs`).
+
+use std::collections::BTreeSet;
+use std::mem;
+
+use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::units::Height;
+
+use super::SyncedState;
+use super::substitutes::earlier_payments;
+use crate::events::FileEvent;
+use crate::files::failpoint;
+use crate::files::replace::FileLock;
+use crate::ledger::{ChangeSet, OwnedCoin};
+use crate::orders::{
+    Answer, Circumstances, CoinChoice, Command, Effect, Event, OrderId, Place, SendRequest, Sending, Signed, Stored,
+    Terms, Transfers,
+};
+use crate::payments::notes::inherit_notes;
+use crate::payments::plan::Payment;
+use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
+use crate::policies::UnixTime;
+use crate::sources::{Nodes, NodesError};
+
+/// An attempt that keeps the rule, but that is only in memory. [`SyncedState::store_attempt`] is its next step.
+#[derive(Debug)]
+pub struct Outgoing {
+    pub order: OrderId,
+    pub txid: Txid,
+    effects: Vec<Effect>,
+    /// What is stored together with it, such as its label.
+    pub notes: ChangeSet,
+}
+
+/// An attempt that the wallet file has. Only such an attempt can be [broadcast](SyncedState::broadcast).
+#[derive(Debug)]
+#[must_use]
+pub struct StoredAttempt {
+    pub order: OrderId,
+    sending: Option<Sending>,
+}
+
+impl StoredAttempt {
+    /// False if it lacks signatures, or if a contract decides whether it is sent.
+    pub fn is_for_broadcast(&self) -> bool {
+        self.sending.is_some()
+    }
+}
+
+impl SyncedState {
+    /// Adds an attempt to the book in memory. `spent` has the coins of its inputs, as far as they are known.
+    pub fn prepare(
+        &mut self,
+        online: &mut OnlineWallet,
+        spent: &[OwnedCoin],
+        mut signed: Signed,
+        choice: CoinChoice,
+    ) -> Result<Outgoing> {
+        let OnlineWallet { wallet, nodes } = online;
+        let transaction = &signed.stored.transaction;
+        let txid = transaction.txid();
+        let mut notes = wallet.given_out_by(transaction);
+
+        self.learn_ancestors(wallet, nodes, spent)?;
+        signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
+
+        let mut circumstances = Circumstances::default();
+        circumstances.coins = choice;
+        if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
+            &signed.command
+        {
+            circumstances.earlier_payments = earlier_payments(wallet, nodes, &self.snapshot, terms);
+        }
+
+        let added = self.book.add_attempt(&self.view, signed, &circumstances);
+        let effects = added.map_err(|error| self.with_reference(error))?;
+        let order = self.book.order_with(&txid).expect("the book has accepted the attempt");
+        notes.merge(inherit_notes(wallet, &self.book, order, txid));
+        Ok(Outgoing { order: order.id(), txid, effects, notes })
+    }
+
+    /// [`Self::prepare`] for a transaction that was signed earlier or elsewhere.
+    pub fn prepare_finished(
+        &mut self,
+        online: &mut OnlineWallet,
+        command: Command,
+        transaction: Transaction,
+    ) -> Result<Outgoing> {
+        let inputs: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
+        let spent = Vec::from_iter(self.snapshot.coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned());
+
+        let signed = Signed::new(command, transaction, UnixTime::now(), self.snapshot.height);
+        self.prepare(online, &spent, signed, CoinChoice::AsBefore)
+    }
+
+    /// Writes an attempt to the wallet file. The caller has held the lock since its last sync.
+    pub fn store_attempt(&mut self, wallet: &mut Wallet, lock: &FileLock, outgoing: Outgoing) -> Result<StoredAttempt> {
+        failpoint::hit("payment.decided");
+        self.store(wallet, lock, &outgoing.notes).map_err(WalletError::NotWritten)?;
+
+        let sending = outgoing.effects.into_iter().find_map(|effect| match effect {
+            Effect::Send(sending) => Some(sending),
+            Effect::Store | Effect::Tell(_) => None,
+        });
+        Ok(StoredAttempt { order: outgoing.order, sending })
+    }
+
+    /// Gives a stored attempt to a node, and stores the answer.
+    pub fn broadcast(&mut self, online: &mut OnlineWallet, lock: &FileLock, attempt: StoredAttempt) -> Result<()> {
+        let Some(sending) = attempt.sending else { return Ok(()) };
+
+        let sent = self.send_stored(online, sending.txid);
+        self.record_answer(&mut online.wallet, lock, sending, sent)
+    }
+
+    /// Stores an attempt, then broadcasts it.
+    pub fn send_out(&mut self, online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
+        let stored = self.store_attempt(&mut online.wallet, lock, outgoing)?;
+        self.broadcast(online, lock, stored)
+    }
+
+    /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a
+    /// node accepts.
+    pub fn send_transfers(
+        &mut self,
+        online: &mut OnlineWallet,
+        lock: &FileLock,
+        mut transfers: &[(Payment, Transaction)],
+        on_accepted: &mut dyn FnMut(),
+    ) -> Result<()> {
+        while let Some((payment, transaction)) = transfers.first() {
+            let transactions = transfers.iter().map(|(_, transaction)| transaction);
+            let count = self.book.count_independent(&self.view, transactions).max(1);
+
+            if count > 1 {
+                let effects = self.store_batch(online, lock, &transfers[..count])?;
+                self.send_batch(online, lock, effects, on_accepted)?;
+            } else {
+                let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+                let signed = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
+                let outgoing = self.prepare(online, &payment.spent, signed, CoinChoice::AsBefore)?;
+                self.send_out(online, lock, outgoing)?;
+                on_accepted();
+            }
+            transfers = &transfers[count..];
+        }
+        Ok(())
+    }
+
+    /// Writes the wallet file once for all transfers. After a crash, the next command sends those that the node lacks.
+    fn store_batch(
+        &mut self,
+        online: &mut OnlineWallet,
+        lock: &FileLock,
+        transfers: &[(Payment, Transaction)],
+    ) -> Result<Vec<Effect>> {
+        let OnlineWallet { wallet, nodes } = online;
+        let spent: Vec<OwnedCoin> = transfers.iter().flat_map(|(payment, _)| &payment.spent).cloned().collect();
+        self.learn_ancestors(wallet, nodes, &spent)?;
+
+        let mut notes = ChangeSet::default();
+        let mut transactions = Vec::new();
+        for (payment, transaction) in transfers {
+            notes.merge(wallet.given_out_by(transaction));
+            let reward = newest_reward(nodes, &payment.spent, self.snapshot.height)?;
+            transactions.push(Stored { transaction: transaction.clone(), reward });
+        }
+
+        let batch = Transfers { transactions, time: UnixTime::now(), tip: self.snapshot.height };
+        let effects = self.handle(Event::BatchSigned(batch))?;
+        failpoint::hit("payment.decided");
+        self.store(wallet, lock, &notes).map_err(WalletError::NotWritten)?;
+        Ok(effects)
+    }
+
+    fn send_batch(
+        &mut self,
+        online: &mut OnlineWallet,
+        lock: &FileLock,
+        effects: Vec<Effect>,
+        on_accepted: &mut dyn FnMut(),
+    ) -> Result<()> {
+        let mut accepted = Vec::new();
+        let mut unsent = Vec::new();
+        let mut failure = None;
+        for effect in effects {
+            let Effect::Send(sending) = effect else { continue };
+            if failure.is_some() {
+                unsent.push(sending.txid);
+            } else if let Err(error) = self.send_stored(online, sending.txid) {
+                failure = Some((sending, error));
+            } else {
+                accepted.push(sending.txid);
+                on_accepted();
+            }
+        }
+
+        let wallet = &mut online.wallet;
+        let has_unsent = !unsent.is_empty();
+        if let Err(error) = self.record(wallet, lock, Event::BatchEnded { accepted, unsent })
+            && has_unsent
+        {
+            wallet.events.emit(FileEvent::BatchEndNotSaved { reason: error.to_string() });
+        }
+        failure.map_or(Ok(()), |(sending, error)| self.record_answer(wallet, lock, sending, Err(error)))
+    }
+
+    fn send_stored(&mut self, online: &mut OnlineWallet, txid: Txid) -> Result<(), NodesError> {
+        failpoint::hit("payment.written");
+        let is_unsent = |parent: &Txid| !self.view.has(parent) && self.review().to_send().contains(parent);
+        let sent = match self.submit(&mut online.nodes, &txid, is_unsent) {
+            // A node also refuses a transaction that it has just put into a block.
+            Err(error) if !error.is_unreachable() && self.finds_after_rescan(online, &txid) => Ok(()),
+            sent => sent,
+        };
+        failpoint::hit("payment.sent");
+        sent
+    }
+
+    /// Its owner has agreed to the fee, so the node need not suspect a mistake. A parent that `is_unsent` goes with it,
+    /// because the child may pay for both.
+    pub(crate) fn submit(
+        &self,
+        nodes: &mut Nodes,
+        txid: &Txid,
+        is_unsent: impl Fn(&Txid) -> bool,
+    ) -> Result<(), NodesError> {
+        let graph = self.book.graph();
+        let Some(transaction) = graph.get(txid) else { return Ok(()) };
+
+        match graph.inputs(txid).find_map(|coin| graph.get(&coin.txid).filter(|_| is_unsent(&coin.txid))) {
+            Some(parent) => nodes.submit_package(parent, transaction),
+            None => nodes.submit_at_any_fee(transaction),
+        }
+    }
+
+    /// Keeps the snapshot, from which the command has selected its coins.
+    fn finds_after_rescan(&mut self, online: &mut OnlineWallet, txid: &Txid) -> bool {
+        let snapshot = mem::take(&mut self.snapshot);
+        let has_scanned = self.rescan(&mut online.wallet, &mut online.nodes).is_ok();
+        self.snapshot = snapshot;
+
+        has_scanned && self.view.has(txid)
+    }
+
+    fn record_answer(
+        &mut self,
+        wallet: &mut Wallet,
+        lock: &FileLock,
+        sending: Sending,
+        sent: Result<(), NodesError>,
+    ) -> Result<()> {
+        let txid = sending.txid;
+        let answer = match &sent {
+            Ok(()) => Answer::Accepted,
+            Err(error) if error.is_unanswered() => Answer::Missing,
+            Err(_) => Answer::Refused,
+        };
+        if let Err(error) = self.record(wallet, lock, Event::Answered(sending, answer))
+            && answer == Answer::Refused
+        {
+            wallet.events.emit(FileEvent::RefusalNotSaved { txid, reason: error.to_string() });
+        }
+
+        sent.map_err(|source| match self.book.order_with(&txid) {
+            Some(order) if answer == Answer::Missing => WalletError::unanswered(order, source),
+            _ => source.into(),
+        })
+    }
+}
+
+/// See [`Stored::reward`]. If a reorg replaces the block of any reward, it replaces the newest of them too.
+fn newest_reward(nodes: &mut Nodes, spent: &[OwnedCoin], tip: Height) -> Result<Option<(Height, BlockHash)>> {
+    let newest = spent.iter().filter(|coin| coin.coinbase).filter_map(|coin| coin.height).max();
+    let Some(height) = newest.filter(|height| Place::at(Some(*height), tip) != Place::Final) else { return Ok(None) };
+    Ok(nodes.block_hash(height)?.map(|block| (height, block)))
+}

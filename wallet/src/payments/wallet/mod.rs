@@ -1,0 +1,151 @@
+//! A wallet's file and keys: which addresses, policies and coins are its own. The statuses of its orders depend on the
+//! chain, so they belong to the [`SyncedState`](super::SyncedState).
+
+mod addresses;
+mod policies;
+
+use std::collections::BTreeSet;
+
+use tally_primitives::hash::Txid;
+use tally_primitives::params::Params;
+use tally_primitives::units::{Amount, Height};
+
+use super::Result;
+use super::chain_data::{ChainData, ExcerptQuery};
+use crate::events::EventSink;
+use crate::files::archive::Archive;
+use crate::files::network;
+use crate::files::replace::FileLock;
+use crate::files::wallet_file::{FileError, WalletFile};
+use crate::keys::{Account, CoinType, Keychain};
+use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, Withheld, sum};
+use crate::orders::Receipt;
+use crate::sources::Nodes;
+
+pub use policies::{OwnKey, POLICY_GAP, change_policy};
+
+#[derive(Debug)]
+pub struct Wallet {
+    pub file: WalletFile,
+    pub account: Account,
+    pub params: Params,
+    pub(crate) events: EventSink,
+    pub(super) chain: ChainData,
+}
+
+#[derive(Debug)]
+pub struct OnlineWallet {
+    pub wallet: Wallet,
+    pub nodes: Nodes,
+}
+
+impl Wallet {
+    /// Fails if the file belongs to another network.
+    pub fn new(file: WalletFile, params: Params, events: EventSink) -> Result<Wallet> {
+        let mut wallet = Wallet::without_cache(file, params, events)?;
+        wallet.load_cache();
+        Ok(wallet)
+    }
+
+    /// Knows only what the wallet file says, until [`Wallet::load_cache`].
+    pub fn without_cache(mut file: WalletFile, params: Params, events: EventSink) -> Result<Wallet> {
+        network::check_mark(&file.mark, &params)?;
+        file.enter(params.genesis_hash());
+
+        let account = file.keys.account(CoinType::from(&params.address_prefix))?;
+        let chain = ChainData::empty(&account, &params, events.clone());
+        Ok(Wallet { file, account, params, events, chain })
+    }
+
+    pub fn load_cache(&mut self) {
+        self.chain.load(&self.file, &self.account, &self.params);
+
+        // An old copy of the file may be beside a newer cache. Addresses that the cache saw paid must not be given out
+        // again.
+        let mut used = ChangeSet::default();
+        for keychain in Keychain::ALL {
+            used.merge(ChangeSet::used(keychain, self.chain.ledger.used_count(keychain)));
+        }
+        self.file.remember(&used);
+    }
+
+    /// Keeps other processes from changing the wallet or paying with it, and reads what they have done so far.
+    pub fn lock(&mut self) -> Result<FileLock> {
+        let lock = self.file.lock()?;
+        self.file.refresh()?;
+        Ok(lock)
+    }
+
+    /// Asks the nodes for the wallet's transactions and coins. With `excerpt_for`, it fetches only enough coins for that
+    /// amount, if possible.
+    pub(super) fn scan(&mut self, nodes: &mut Nodes, excerpt_for: Option<Amount>) -> Result<Snapshot> {
+        let state = self.file.state();
+        if let Some(amount) = excerpt_for {
+            let query = ExcerptQuery { amount, state, coinbase_maturity: self.params.coinbase_maturity };
+            if let Some(snapshot) = self.chain.scan_excerpt(nodes, &query)? {
+                return Ok(snapshot);
+            }
+        }
+
+        // A complete scan builds on the cache, never on an excerpt.
+        let keychains = state.rows;
+        if excerpt_for.is_some() || self.chain.excerpt_for().is_some() {
+            self.load_cache();
+        }
+        self.chain.scan(nodes, &self.file, keychains)
+    }
+
+    /// Looks for payments beyond `gap` unused addresses, and again beyond each payment that it finds.
+    pub fn look_far(&mut self, nodes: &mut Nodes, gap: u32) -> Result<()> {
+        loop {
+            let keychains = self.file.state().rows;
+            let mut far = keychains;
+            far.look_beyond(gap);
+
+            let snapshot = self.chain.scan(nodes, &self.file, far)?;
+            self.file.remember(&snapshot.changes);
+            if self.file.state().rows == keychains {
+                return Ok(());
+            }
+        }
+    }
+
+    /// The block of one of the wallet's own transactions, as of the last sync.
+    pub fn height_of(&self, txid: &Txid) -> Option<Height> {
+        self.chain.ledger.records().find(|record| record.txid == *txid)?.height
+    }
+
+    /// The coins that may be spent now: mature, not spent by an unconfirmed payment, not frozen, and safe from
+    /// replacement by others.
+    pub fn spendable(&self, snapshot: &Snapshot) -> Vec<OwnedCoin> {
+        snapshot.spendable(self.params.coinbase_maturity, &self.file.state().frozen)
+    }
+
+    /// Coins of the wallet that may not be spent now. Coins that its own payments have spent are gone, and do not
+    /// count.
+    pub fn withheld(&self, snapshot: &Snapshot) -> Withheld {
+        let state = self.file.state();
+        let open = snapshot.spendable(self.params.coinbase_maturity, &BTreeSet::new());
+        let is_free = |coin: &&OwnedCoin| coin.spent_by.is_none() && !snapshot.promised.contains_key(&coin.outpoint);
+        let all = sum(snapshot.coins.iter().filter(is_free));
+        Withheld {
+            frozen: sum(open.iter().filter(|coin| state.frozen.contains(&coin.outpoint))),
+            waiting: all.checked_sub(sum(&open)).unwrap_or_default(),
+        }
+    }
+
+    /// The file beside the wallet file that has the older receipts of a busy wallet.
+    pub(super) fn archive(&self) -> Result<Archive, FileError> {
+        Archive::open(&self.file.path, &self.account, self.file.state().archived.as_deref())
+    }
+
+    /// See [`Archive::receipts`].
+    pub fn archived_receipts(&self, purpose: Option<&Label>) -> Result<Vec<Receipt>, FileError> {
+        self.archive()?.receipts(self.params.genesis_hash(), purpose)
+    }
+
+    /// See [`Archive::newest`].
+    pub fn newest_archived(&self, count: usize) -> Result<Vec<Receipt>, FileError> {
+        self.archive()?.newest(self.params.genesis_hash(), count)
+    }
+}
