@@ -23,21 +23,23 @@
 //! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
 //! | `coins` | the coins that a payment may spend |
 //! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
-//! | [`fees`] | an unconfirmed payment whose fee is to be raised |
+//! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
+//! | [`replacement`] | plans the transaction that replaces it (RBF) |
 
 mod chain_data;
 mod coins;
 pub mod dates;
 mod error;
-pub mod fees;
 pub mod history;
 mod lookup;
 mod notes;
 pub mod partial;
 pub mod payment_request;
 pub mod pricing;
+pub mod replacement;
 mod sync;
 mod synced_state;
+pub mod unconfirmed;
 mod wallet;
 
 pub use coins::{Funds, SpendableCoins, why_not_spendable};

@@ -14,7 +14,7 @@ use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
 use super::{Result, SyncedState, WalletError};
 use crate::events::HeldBack;
 use crate::ledger::{OwnedCoin, saturating_sum};
-use crate::sources::{Nodes, unless_refused};
+use crate::sources::{Nodes, NodesError, unless_refused};
 
 /// The usual number of blocks within which a payment should confirm.
 pub const DEFAULT_BLOCKS: u32 = 6;
@@ -22,6 +22,9 @@ pub const NEXT_BLOCK: u32 = 1;
 
 /// The wallet looks at no more relatives than a node's largest cluster has.
 const MAX_RELATIVES: usize = 128;
+
+/// The usual extra rate of a replacement, which peers do not announce.
+const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
 
 /// An estimate is this far above the rate to beat, which may be that of the wallet's own ancestors.
 const ESTIMATE_STEP: FeeRate = FeeRate::from_notches_per_kilobyte(100);
@@ -324,6 +327,14 @@ impl Pricing {
             }
         }
         Ok(None)
+    }
+}
+
+/// The extra rate that a replacement pays for its own bytes.
+pub fn incremental_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
+    match nodes.light_client() {
+        Some(_) => Ok(USUAL_INCREMENT),
+        None => Ok(nodes.ask(|node| node.mempool_info())?.incrementalrelayfee),
     }
 }
 

@@ -6,10 +6,11 @@ use clap_complete::Shell;
 use tally_process::arguments;
 use tally_process::help::{self, Groups};
 
+use super::commands::fee_bumping::{ChangeWaiting, bump, cancel, speed_up};
 use super::commands::partial::PartialCommand;
 use super::commands::{
-    Printed, addresses, channel, coins, create, history, messages, names, orders, outline, partial, policy, replacing,
-    send, swap, sweep, transaction,
+    Printed, addresses, channel, coins, create, history, messages, names, orders, outline, partial, policy, send, swap,
+    sweep, transaction,
 };
 use super::options::Global;
 use super::{Context, Result};
@@ -77,11 +78,11 @@ pub enum Command {
     /// Do what an order needs to get paid; it never pays the order twice
     Retry(send::retry::Retry),
     /// Raise the fee of an unconfirmed transaction by replacing it (RBF)
-    Bump(replacing::Bump),
+    Bump(bump::Bump),
     /// Speed up an unconfirmed transaction, from you or to you, with a child that pays for its parent (CPFP)
-    SpeedUp(replacing::ChangeWaiting),
+    SpeedUp(ChangeWaiting),
     /// Cancel an unconfirmed transaction by replacing it with one to yourself
-    Cancel(replacing::ChangeWaiting),
+    Cancel(ChangeWaiting),
     /// End a stuck order and free its coins, although it may still confirm
     Abandon(orders::Abandon),
     /// Move all coins of another recovery phrase, wallet file or private keys into this wallet
@@ -149,9 +150,9 @@ pub(super) fn run_command(context: &Context, command: Command) -> Result<Printed
         Command::Retry(options) => send::retry::retry(context, &options),
         Command::Abandon(options) => orders::abandon(context, &options),
         Command::Orders(options) => orders::run(context, &options),
-        Command::Bump(options) => replacing::bump(context, &options),
-        Command::SpeedUp(options) => replacing::speed_up(context, &options),
-        Command::Cancel(options) => replacing::cancel(context, &options),
+        Command::Bump(options) => bump::bump(context, &options),
+        Command::SpeedUp(options) => speed_up::speed_up(context, &options),
+        Command::Cancel(options) => cancel::cancel(context, &options),
         Command::Sweep(options) => sweep::run(context, &options),
         Command::History(options) => history::show_history(context, &options),
         Command::Transaction(options) => transaction::run(context, &options),

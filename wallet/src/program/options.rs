@@ -9,7 +9,6 @@ use tally_process::proxy::ProxyAddress;
 use tally_wire::peer_address::PeerAddress;
 
 use crate::ledger::GAP_LIMIT;
-use crate::payments::fees::parse_rate;
 use crate::payments::plan::{FeeLimit, SendAmount};
 use crate::payments::pricing::FeeChoice;
 
@@ -127,3 +126,28 @@ pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
 pub(super) fn pasted<T: FromStr>(text: &str) -> Result<T, T::Err> {
     text.trim().parse()
 }
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("'{text}' is not a fee rate: write notches per byte, such as 1 or 2.5 (at most three decimals, after a point)")]
+pub(super) struct RateParseError {
+    pub text: String,
+}
+
+/// Reads a fee rate as people write it, and as this program prints it: `2.5`, `.5`, `2.500 notch/byte`.
+pub(super) fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
+    let error = || RateParseError { text: text.to_owned() };
+    let number = text.trim().trim_end_matches("notch/byte").trim_end();
+    let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
+    let are_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+    if (whole.is_empty() && decimals.is_empty()) || !are_digits(whole) || !are_digits(decimals) || decimals.len() > 3 {
+        return Err(error());
+    }
+
+    let whole: u64 = format!("0{whole}").parse().map_err(|_| error())?;
+    let thousandths: u64 = format!("{decimals:0<3}").parse().map_err(|_| error())?;
+    let rate = whole.checked_mul(1000).and_then(|rate| rate.checked_add(thousandths)).ok_or_else(error)?;
+    Ok(FeeRate::from_notches_per_kilobyte(rate))
+}
+
+#[cfg(test)]
+mod tests;

@@ -89,6 +89,18 @@ impl SyncedState {
         }
     }
 
+    /// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.
+    pub fn refuse_if_paid_otherwise(&self, attempt: &Txid) -> Result<()> {
+        let review = self.review();
+        if let Some(order) = self.book.order_with(attempt)
+            && review.status(order).needs_attempt()
+            && let Some(txid) = review.substitute(order)
+        {
+            return Err(self.with_reference(OrderError::MaybePaid { order: order.id(), txid }));
+        }
+        Ok(())
+    }
+
     /// Whether a block has this transaction.
     pub fn is_confirmed(&self, wallet: &Wallet, txid: &Txid) -> bool {
         self.view.is_confirmed(txid) || wallet.chain.ledger.records().any(|record| record.txid == *txid)

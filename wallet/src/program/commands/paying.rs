@@ -18,6 +18,7 @@ use crate::orders::{CoinChoice, Command, Order, OrderError, OrderId, Receipt, Si
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
+use crate::payments::replacement::Replaceable;
 use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
@@ -59,6 +60,12 @@ impl Draft {
             label: None,
             notes: ChangeSet::default(),
         }
+    }
+
+    /// Makes this the replacement of a payment, with the keys for its coins.
+    pub fn replacing(self, original: Replaceable) -> Draft {
+        let Replaceable { payment, spendable, .. } = original;
+        Draft { signer: spendable.signer, missing: spendable.missing, replaces: Some(payment.txid), ..self }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What it takes to replace an unconfirmed payment, or to speed it up. And fee rates as people write them.
+//! An unconfirmed payment, from this wallet or to it, and what a replacement (RBF) or a child (CPFP) must know about it.
 
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
@@ -11,38 +11,6 @@ use crate::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum};
 use crate::orders::{Fate, Order, OrderError};
 use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
-
-/// The usual extra rate of a replacement, which peers do not announce.
-const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
-
-/// The extra rate that a replacement pays for its own bytes.
-pub fn for_replacement(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
-    match nodes.light_client() {
-        Some(_) => Ok(USUAL_INCREMENT),
-        None => Ok(nodes.ask(|node| node.mempool_info())?.incrementalrelayfee),
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{text}' is not a fee rate: write notches per byte, such as 1 or 2.5 (at most three decimals, after a point)")]
-pub struct RateParseError {
-    pub text: String,
-}
-
-/// Reads a fee rate as people write it, and as this program prints it: `2.5`, `.5`, `2.500 notch/byte`.
-pub fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
-    let error = || RateParseError { text: text.to_owned() };
-    let number = text.trim().trim_end_matches("notch/byte").trim_end();
-    let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
-    let are_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if (whole.is_empty() && decimals.is_empty()) || !are_digits(whole) || !are_digits(decimals) || decimals.len() > 3 {
-        return Err(error());
-    }
-    let whole: u64 = format!("0{whole}").parse().map_err(|_| error())?;
-    let thousandths: u64 = format!("{decimals:0<3}").parse().map_err(|_| error())?;
-    let rate = whole.checked_mul(1000).and_then(|rate| rate.checked_add(thousandths)).ok_or_else(error)?;
-    Ok(FeeRate::from_notches_per_kilobyte(rate))
-}
 
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
@@ -92,6 +60,14 @@ impl WaitingPayment {
         let own = |outpoint| snapshot.coins.iter().find(|coin| coin.outpoint == outpoint).cloned();
         let coins: Option<Vec<OwnedCoin>> = self.transaction.inputs.iter().map(|input| own(input.outpoint)).collect();
         coins.filter(|coins| !coins.is_empty()).ok_or(WaitingError::NotOurs { txid: self.txid })
+    }
+
+    /// The coins that may help to pay a higher fee. Unconfirmed ones might depend on what a replacement removes from the
+    /// mempool.
+    pub fn other_coins(&self, wallet: &Wallet, snapshot: &Snapshot) -> Vec<OwnedCoin> {
+        let mut coins = wallet.spendable(snapshot);
+        coins.retain(|coin| coin.height.is_some() && !spends(&self.transaction, coin.outpoint));
+        coins
     }
 
     fn fee(&self, coins: &[OwnedCoin]) -> Amount {
@@ -158,6 +134,3 @@ impl WaitingPayment {
         })
     }
 }
-
-#[cfg(test)]
-mod tests;

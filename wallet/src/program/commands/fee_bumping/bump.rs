@@ -1,0 +1,80 @@
+//! `wallet bump`: the function [`bump`] is the whole path of a fee bump.
+
+use clap::Args;
+use tally_primitives::address::Address;
+
+use super::{ChangeWaiting, urgent_pricing};
+use crate::orders::Command;
+use crate::payments::pricing::PricedPayment;
+use crate::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
+use crate::program::commands::Printed;
+use crate::program::commands::paying::{Draft, Session, describe};
+use crate::program::outbid::warn_if_held_back;
+use crate::program::{Context, Result};
+
+/// Replaces an unconfirmed payment by one with a higher fee (RBF).
+///
+/// Both are attempts of the same [order](crate::orders), and spend the same coins. So at most one of them can confirm.
+pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
+    let txid = args.change.payment.resolve(context)?;
+    let consent = args.change.paying.consent;
+
+    // The session syncs the wallet, and locks it so that no other process replaces the same payment.
+    let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
+
+    // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
+    let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
+
+    // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
+    let unsigned = raise_fee(&mut session, original, args)?;
+
+    // 3. Sign, and warn about later payments that spend the original's change and disappear with it. The replacement
+    // stays in memory unless the owner agrees, or has passed `--yes`.
+    let signed = session.sign(unsigned)?;
+    if consent.dry_run {
+        return Ok(signed.into_preview().print(context));
+    }
+    let approved = session.ask_consent(signed)?;
+
+    // 4. Store it in the wallet file before any node sees it. The original stays there too, because it may still
+    // confirm.
+    let stored = session.store(approved)?;
+
+    // 5. Broadcast it, and record the node's answer or its lack.
+    let sent = session.broadcast(stored)?;
+
+    Ok(sent.report_change_of(txid, session))
+}
+
+#[derive(Debug, Args)]
+pub struct Bump {
+    /// Take the higher fee from the recipient's amount if the change is not enough, or if there is none (`send … max`)
+    #[arg(long)]
+    pub from_payment: bool,
+    #[command(flatten)]
+    pub change: ChangeWaiting,
+}
+
+/// Plans the replacement, and writes the summary that the owner agrees to.
+fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> Result<Draft> {
+    let Session { context, online, synced, .. } = session;
+    let fee = &args.change.paying.fee;
+    let txid = original.payment.txid;
+
+    let pricing = urgent_pricing(fee, &mut online.nodes)?;
+    synced.refuse_if_paid_otherwise(&txid)?;
+
+    let options = BumpOptions { limit: fee.limit(), from_payment: args.from_payment };
+    let PlannedBump { priced, recipients } = original.plan_bump(online, pricing, options)?;
+    warn_if_held_back(context, &mut online.nodes, &priced);
+    let PricedPayment { payment, price } = priced;
+
+    let addresses: Vec<Address> = recipients.into_iter().map(|lock| online.wallet.address_to(lock)).collect();
+    let parents = if price.paid.size > 0 { ", but waits for its unconfirmed parents" } else { "" };
+    let mut summary = vec![format!("Replace {txid}"), format!("which pays {} now{parents}", original.to_beat.rate)];
+    summary.extend(describe(&payment, (&addresses, &context.readable_names()), &price));
+
+    let order = original.order;
+    let command = if original.is_cancellation { Command::Cancel(order) } else { Command::Bump(order) };
+    Ok(Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original))
+}

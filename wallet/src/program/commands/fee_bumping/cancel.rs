@@ -1,0 +1,142 @@
+//! `wallet cancel`: replaces an unconfirmed payment by a transaction that pays its coins back.
+
+use serde::Serialize;
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
+
+use super::{ChangeWaiting, urgent_pricing};
+use crate::orders::{Command, Event, OrderId, Receipt, Status};
+use crate::payments::pricing::PricedPayment;
+use crate::payments::replacement::Replaceable;
+use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet};
+use crate::program::commands::Printed;
+use crate::program::commands::paying::{Draft, Sent, Session, fee_line};
+use crate::program::options::FeeOptions;
+use crate::program::outbid::warn_if_held_back;
+use crate::program::{Context, Result, prompt};
+use crate::sources::Scope;
+
+/// Cancels the order that has this transaction, whichever of its attempts it is.
+pub(crate) fn cancel(context: &Context, args: &ChangeWaiting) -> Result<Printed> {
+    let typed = args.payment.resolve(context)?;
+    let consent = args.paying.consent;
+
+    // The sync must not send the very payment that is being cancelled.
+    let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Report };
+    let sync_options = SyncOptions { orders, ..context.sync_options(Scope::Coins) };
+    let mut session = Session::begin(context, context.online()?, consent, sync_options)?;
+
+    let txid = match choose_step(&session.online.wallet, &session.synced, typed) {
+        CancelStep::Replace(txid) => txid,
+        CancelStep::Report(receipt) => return Ok(Sent::before(&session.synced, &receipt).print(context)),
+        CancelStep::StopSending(order) => return stop_sending(&mut session, order, typed),
+    };
+
+    let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
+    let unsigned = pay_back(&mut session, original, &args.paying.fee)?;
+    Ok(session.sign_and_send(unsigned)?.report_change_of(txid, session))
+}
+
+enum CancelStep {
+    /// [`Replaceable::find`] says why, if this transaction cannot be replaced.
+    Replace(Txid),
+    /// The node already has a cancellation.
+    Report(Box<Receipt>),
+    /// The order has no coins to pay back.
+    StopSending(OrderId),
+}
+
+fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep {
+    let view = synced.view();
+    let Some(order) = synced.book().order_with(&typed).filter(|_| !view.is_confirmed(&typed)) else {
+        return CancelStep::Replace(typed);
+    };
+
+    let review = synced.review();
+    let confirmed = order.payments().find(|attempt| view.is_confirmed(&attempt.txid));
+    let current = review.current(order).filter(|attempt| node_has_coins(synced, &attempt.txid));
+    let Some(attempt) = confirmed.or(current) else { return CancelStep::StopSending(order.id()) };
+
+    let txid = attempt.txid;
+    if view.has(&txid) {
+        if !attempt.is_cancellation {
+            return CancelStep::Replace(txid);
+        }
+        if order.is_cancelled()
+            && txid != typed
+            && let Some(receipt) = review.receipt(order)
+        {
+            return CancelStep::Report(Box::new(receipt));
+        }
+    }
+
+    if !view.is_confirmed(&txid) && owns_coins(wallet, synced, &txid) {
+        CancelStep::Replace(txid)
+    } else {
+        CancelStep::StopSending(order.id())
+    }
+}
+
+/// A node accepts the cancellation of an attempt only if it has the coins that the attempt spends.
+fn node_has_coins(synced: &SyncedState, attempt: &Txid) -> bool {
+    let view = synced.view();
+    let graph = synced.book().graph();
+
+    let exists = |coin: OutPoint| view.has(&coin.txid) || !graph.contains(&coin.txid);
+    view.has(attempt) || graph.inputs(attempt).all(exists)
+}
+
+/// Whether the coins of an attempt belong to this wallet or to its policies. Those of a sweep do not.
+fn owns_coins(wallet: &Wallet, synced: &SyncedState, attempt: &Txid) -> bool {
+    let Some(transaction) = synced.book().graph().get(attempt) else { return false };
+    transaction.inputs.iter().all(|input| wallet.is_mine_or_policy(&input.witness.policy.hash()))
+}
+
+/// Plans the cancellation, and writes the summary that the owner agrees to.
+fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) -> Result<Draft> {
+    let nodes = &mut session.online.nodes;
+    let pricing = urgent_pricing(fee, nodes)?;
+    let priced = original.plan_cancellation(nodes, pricing, fee.limit())?;
+    warn_if_held_back(session.context, nodes, &priced);
+    let PricedPayment { payment, price } = priced;
+
+    let back = if original.spendable.keeps_change() { "back to the policy" } else { "to this wallet" };
+    let summary = [
+        format!("Cancel  {}", original.payment.txid),
+        format!("by paying {} TALLY of it {back}", payment.amount()),
+        fee_line(&payment, &price),
+    ];
+
+    let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), "Cancel the payment?");
+    Ok(draft.replacing(original))
+}
+
+#[derive(Serialize)]
+struct Lost {
+    lost: Txid,
+    /// False after `--dry-run`.
+    dropped: bool,
+    status: Status,
+}
+
+fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Printed> {
+    let Session { context, lock, online, synced, consent } = session;
+    if !synced.book().order(id)?.is_cancelled() && !consent.dry_run {
+        let question =
+            format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
+        prompt::agree(&question, consent.yes, "nothing was dropped")?;
+        synced.record(&mut online.wallet, lock, Event::Cancel(id))?;
+    }
+
+    let order = synced.book().order(id)?;
+    let dropped = order.is_cancelled();
+    let status = synced.review().status(order);
+    let text = match status {
+        Status::Cancelled => format!("Dropped {txid}: it cannot confirm."),
+        _ if dropped => format!(
+            "Dropped {txid}: this wallet does not send it again. Others may still have it, so it may still confirm."
+        ),
+        _ => format!("The coins of {txid} cannot be spent now. Without --dry-run, this command drops it for good."),
+    };
+    Ok(Printed::new(context, &Lost { lost: txid, dropped, status }, text))
+}

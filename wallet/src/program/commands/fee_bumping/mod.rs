@@ -1,0 +1,39 @@
+//! The commands that pay a higher fee for an unconfirmed transaction.
+//!
+//! | file | the new transaction |
+//! |---|---|
+//! | `bump.rs` | replaces it, and pays the same recipients (RBF) |
+//! | `cancel.rs` | replaces it, and pays the coins back (RBF) |
+//! | `speed_up.rs` | spends one of its outputs, and pays the fee for both (CPFP) |
+
+pub mod bump;
+pub mod cancel;
+pub mod speed_up;
+
+use clap::Args;
+
+use crate::payments::WalletError;
+use crate::payments::plan::{ABSURD_RATE, FeeLimit};
+use crate::payments::pricing::{NEXT_BLOCK, Pricing};
+use crate::program::ids::TypedTxid;
+use crate::program::options::{FeeOptions, Paying, pasted};
+use crate::sources::Nodes;
+
+#[derive(Debug, Args)]
+pub struct ChangeWaiting {
+    /// The unconfirmed transaction, as `wallet history` shows it
+    #[arg(value_name = "TXID", value_parser = pasted::<TypedTxid>)]
+    pub payment: TypedTxid,
+    #[command(flatten)]
+    pub paying: Paying,
+}
+
+/// Aims at the next block by default. One sender can fill that at a rate which the wallet would refuse as a mistake.
+/// Then it aims at the block after.
+fn urgent_pricing(fee: &FeeOptions, nodes: &mut Nodes) -> Result<Pricing, WalletError> {
+    let pricing = Pricing::ask(fee.choice(NEXT_BLOCK), nodes)?;
+    if pricing.usual().rate > ABSURD_RATE && fee.limit() == FeeLimit::Usual {
+        return Pricing::ask(fee.choice(NEXT_BLOCK + 1), nodes);
+    }
+    Ok(pricing)
+}

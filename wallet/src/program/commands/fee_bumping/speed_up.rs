@@ -1,0 +1,95 @@
+//! `wallet speed-up` leaves a payment as it is. The wallet spends one of its outputs, to itself, with a fee that is
+//! enough for both (child pays for parent). Miners can include the child only together with its parent, so this works
+//! for payments from others too. If the node refuses the wallet's own payment alone, it gets both as a package.
+
+use tally_primitives::hash::Txid;
+use tally_primitives::units::FeeRate;
+
+use super::{ChangeWaiting, urgent_pricing};
+use crate::ledger::OwnedCoin;
+use crate::orders::{Command, Terms};
+use crate::payments::plan::{FeeLimit, Request};
+use crate::payments::pricing::{PricedPayment, Pricing, RateSource, incremental_rate, step_above};
+use crate::payments::replacement::if_short;
+use crate::payments::unconfirmed::WaitingPayment;
+use crate::payments::{OnlineWallet, SyncedState, WaitingError};
+use crate::program::commands::Printed;
+use crate::program::commands::paying::{Draft, Session};
+use crate::program::{Context, Result};
+
+pub(crate) fn speed_up(context: &Context, args: &ChangeWaiting) -> Result<Printed> {
+    let txid = args.payment.resolve(context)?;
+    let consent = args.paying.consent;
+    let fee = &args.paying.fee;
+    let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
+
+    // 1. Find the payment, and the output that the child will spend.
+    let Session { online, synced, .. } = &mut session;
+    let parent = WaitingPayment::find(online, synced, txid)?;
+    synced.refuse_if_paid_otherwise(&txid)?;
+    let output = parent.best_output(&online.wallet, &synced.snapshot)?;
+
+    // 2. Choose the fee rate. Here a rate that the owner names is that of child and ancestors together.
+    let mut pricing = match fee.fee_rate {
+        Some(rate) => Pricing::flat(rate, RateSource::Given),
+        None => urgent_pricing(fee, &mut online.nodes)?,
+    };
+    let paid = parent.prepare_child(&mut pricing, synced, &mut online.nodes)?;
+    pricing.raise_to(step_above(paid, incremental_rate(&mut online.nodes)?));
+    let wanted = pricing.usual().rate;
+    if paid >= wanted {
+        return Err(WaitingError::FastEnough { txid, rate: paid, wanted }.into());
+    }
+
+    // 3. Plan the child. It gets an order of its own, without recipients.
+    let child = plan_child(&mut session, &parent, output, pricing, fee.limit())?;
+    let summary = summary(&session.synced, txid, paid, &child);
+    let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
+
+    // 4. Sign, ask, store and broadcast, as `send` does.
+    let sent = session.sign_and_send(Draft::new(command, child.payment, summary, "Send it?"))?;
+    Ok(sent.report_change_of(txid, session))
+}
+
+fn plan_child(
+    session: &mut Session<'_>,
+    parent: &WaitingPayment,
+    output: OwnedCoin,
+    mut pricing: Pricing,
+    limit: FeeLimit,
+) -> Result<PricedPayment> {
+    let OnlineWallet { wallet, nodes } = &mut session.online;
+    let snapshot = &session.synced.snapshot;
+
+    let must_spend = vec![output];
+    let to = wallet.lock_back(snapshot, &must_spend)?;
+    let mut request = Request { must_spend, ..Request::all_to(to, pricing.usual().rate, limit) };
+
+    // If the payment brought too little to pay for both, another coin helps.
+    let planned = if_short(pricing.plan(nodes, &request, &[]), || {
+        request.must_spend.extend(parent.other_coins(wallet, snapshot).into_iter().max_by_key(|coin| coin.value));
+        pricing.plan(nodes, &request, &[])
+    });
+    Ok(planned.map_err(|error| error.with_frozen(wallet.withheld(snapshot).frozen))?)
+}
+
+/// `paid` is the rate of the parent so far.
+fn summary(synced: &SyncedState, parent: Txid, paid: FeeRate, child: &PricedPayment) -> String {
+    let PricedPayment { payment, price } = child;
+    let mut lines = vec![
+        format!("Speed up {parent}"),
+        format!("from {paid}, with its unconfirmed ancestors, to {}: {}", price.rate, price.source),
+        format!(
+            "Fee     {:>17} TALLY  ({} bytes, and {} for parents)",
+            payment.fee,
+            payment.size,
+            price.fee_for_parents()
+        ),
+        format!("Back    {:>17} TALLY", payment.amount()),
+    ];
+
+    if let Some(order) = synced.book().order_with(&parent).filter(|_| !synced.view().has(&parent)) {
+        lines.push(format!("The node lacks that transaction, so this sends both, and pays order {}.", order.id()));
+    }
+    lines.join("\n")
+}
