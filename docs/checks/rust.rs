@@ -138,6 +138,20 @@ pub fn names_at_top(code: &str, depth: usize) -> Vec<(usize, String)> {
     found
 }
 
+/// [`names_at_top`] for the modules and items of `crate::MODULE`. `depth` counts from that module.
+pub fn names_in_module(source: &str, module: &str, depth: usize) -> Vec<(usize, String)> {
+    // Rewrite the paths as if the module were the crate.
+    let code = code_only(source).replace("crate::", "other::").replace(&format!("other::{module}::"), "crate::");
+    names_at_top(&code, depth)
+}
+
+/// The modules in the tables at the top of a file, in their order.
+pub fn mapped_modules(source: &str) -> Vec<String> {
+    let opening = opening_comment(source);
+    let first_cells = opening.lines().filter_map(|line| line.trim().strip_prefix('|')?.split('|').next());
+    first_cells.flat_map(crate::markdown::inline_code).collect()
+}
+
 /// The name at the beginning of a path, or those in its braces.
 fn first_names(path: &str) -> Vec<String> {
     let name = |text: &str| text.trim().chars().take_while(|c| is_word_character(*c)).collect::<String>();

@@ -10,3 +10,4 @@ mod node;
 mod reference;
 mod site;
 mod tidy;
+mod wallet;

@@ -1,6 +1,6 @@
 //! The layers of `node/core/src/node`: parts that own their state, and above them the methods of `Node`.
 
-use tally_docs::{markdown, rust, workspace};
+use tally_docs::{rust, workspace};
 
 const FOLDER: &str = "node/core/src/node";
 
@@ -22,33 +22,19 @@ const STATE: [(&str, &str); 11] = [
     ("serve.rs", "ServeQueue"),
 ];
 
-/// The modules in the tables at the top of `mod.rs`, lowest first.
-fn map() -> Vec<String> {
-    let opening = rust::opening_comment(&workspace::read(&format!("{FOLDER}/mod.rs")));
-    let first_cells = opening.lines().filter_map(|line| line.trim().strip_prefix('|')?.split('|').next());
-    first_cells.flat_map(markdown::inline_code).collect()
-}
-
-/// The modules and items of `crate::node` that the code names, with their lines. `depth` counts from `node`.
-fn names_in_node(source: &str, depth: usize) -> Vec<(usize, String)> {
-    // Rewrite the paths as if `node` were the crate.
-    let code = rust::code_only(source).replace("crate::", "other::").replace("other::node::", "crate::");
-    rust::names_at_top(&code, depth)
-}
-
 #[test]
 fn the_map_of_the_node_names_every_module() {
     let mut declared = rust::declared_modules(&rust::code_only(&workspace::read(&format!("{FOLDER}/mod.rs"))));
     declared.sort();
 
-    let mut mapped = map();
+    let mut mapped = rust::mapped_modules(&workspace::read(&format!("{FOLDER}/mod.rs")));
     mapped.sort();
     assert_eq!(mapped, declared);
 }
 
 #[test]
 fn modules_of_the_node_import_only_from_below() {
-    let map = map();
+    let map = rust::mapped_modules(&workspace::read(&format!("{FOLDER}/mod.rs")));
     let level = |name: &str| map.iter().position(|module| module == name);
     // `Node` and the other items of `mod.rs` are not in the map.
     let level_of_node = level(FIRST_WITH_NODE).expect("the map names the handlers");
@@ -60,7 +46,7 @@ fn modules_of_the_node_import_only_from_below() {
             continue;
         };
 
-        for (line, name) in names_in_node(&file.text, path.split('/').count()) {
+        for (line, name) in rust::names_in_module(&file.text, "node", path.split('/').count()) {
             if level(&name).unwrap_or(level_of_node) > own {
                 complaints.push(format!("{}:{line}: {} imports {name}, which is above it", file.path, map[own]));
             }

@@ -24,7 +24,7 @@
 //! | [`files`] | the wallet file and those beside it, safe from crashes |
 //! | [`events`] | what the library reports beside its results; only [`program`] prints |
 //! | [`sources`] | where news comes from: nodes that the owner trusts, or peers in light mode |
-//! | [`payments`] | an open wallet: it selects coins, signs, sends, and follows its orders |
+//! | [`payments`] | an open wallet, its chain data, and the state that a sync returns; fees and replacements |
 //! | [`contracts`] | atomic swaps and payment channels |
 //! | [`program`] | the command line; each command has a file in `program/commands` |
 
