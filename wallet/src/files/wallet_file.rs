@@ -221,6 +221,7 @@ impl WalletFile {
     }
 
     /// Keeps other processes from changing the file, or from spending from the same wallet, until the lock is dropped.
+    /// It is re-entrant: while this value holds the lock, every further call shares it.
     pub fn lock(&mut self) -> Result<FileLock, FileError> {
         self.lock_within(LOCK_PATIENCE)
     }

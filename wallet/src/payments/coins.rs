@@ -206,7 +206,7 @@ fn best_way(
         let value = sum(&open);
         let size = |way: &Way| way.input_size(policy);
         let is_better =
-            |(most, known, _): &(Amount, Way, _)| value > *most || value == *most && size(&way) < size(known);
+            |(most, known, _): &(Amount, Way, _)| value > *most || (value == *most && size(&way) < size(known));
         if best.as_ref().is_none_or(is_better) {
             best = Some((value, way, open));
         }

@@ -4,6 +4,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
 
+use super::lists::list_txids;
 use super::partial::PartialError;
 use super::plan::PaymentError;
 use super::selection::SelectionError;
@@ -74,7 +75,7 @@ pub enum NextStep {
     ContinueContract {
         command: String,
     },
-    /// Any sync does that. `retry` refuses a cancelled order.
+    /// An ordinary sync does that, such as that of `balance`. `retry` refuses a cancelled order.
     ResendCancellation,
 }
 
@@ -124,7 +125,7 @@ pub enum WaitingError {
     NotOurs { txid: Txid },
     #[error(
         "this transaction would replace {}, whose recipients would never be paid. To do that anyway, add --replace",
-        list(payments)
+        list_txids(payments)
     )]
     Replaces { payments: Vec<Txid> },
     #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
@@ -144,8 +145,4 @@ pub enum WaitingError {
     UnknownFee { txid: Txid },
     #[error("no node accepts a replacement at {wanted}; it must pay {least}")]
     TooLow { wanted: FeeRate, least: FeeRate },
-}
-
-pub fn list(payments: &[Txid]) -> String {
-    payments.iter().map(Txid::to_string).collect::<Vec<_>>().join(" and ")
 }

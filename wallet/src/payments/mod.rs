@@ -1,19 +1,20 @@
 //! An open wallet, and what it does. Three types own its state:
 //!
 //! - [`Wallet`] owns the wallet file and the keys. It gives out addresses and signs, and needs no sync for that.
-//! - `ChainData`, a field of the wallet, owns what one sync remembers for the next: the ledger, its cache on disk, and
-//!   the highest tip seen.
+//! - `ChainData`, a field of the wallet, owns what one sync remembers about the chain for the next: the ledger, its
+//!   cache on disk, and the highest tip seen.
 //! - [`SyncedState`] is what a sync returns: the coins, the orders, and where their transactions are. Only this type
 //!   reviews orders, and stores and broadcasts their transactions.
 //!
-//! An [`OnlineWallet`] is a wallet together with the nodes that it asks.
+//! An [`OnlineWallet`] is a wallet together with the nodes that it asks. [`plan`] and [`selection`] come from
+//! `tally-wallet-core`.
 //!
 //! Each module imports only from those before it in this table.
 //!
 //! | modules | what |
 //! |---|---|
 //! | [`payment_request`], [`partial`], [`dates`] | payment links; partially signed transactions; the dates of blocks |
-//! | `error` | [`WalletError`] |
+//! | `lists`, `error` | lists in messages; [`WalletError`] |
 //! | `chain_data` | `ChainData`, and the scan that fills it |
 //! | `wallet` | [`Wallet`] |
 //! | `lookup` | asks a node about transactions that the ledger lacks, such as double spends |
@@ -31,6 +32,7 @@ mod coins;
 pub mod dates;
 mod error;
 pub mod history;
+mod lists;
 mod lookup;
 mod notes;
 pub mod partial;
@@ -43,8 +45,8 @@ pub mod unconfirmed;
 mod wallet;
 
 pub use coins::{Funds, SpendableCoins, why_not_spendable};
-pub use error::{NextStep, Result, WaitingError, WalletError, list};
-pub use history::few;
+pub use error::{NextStep, Result, WaitingError, WalletError};
+pub use lists::{few, list_txids};
 pub use notes::note_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{Outgoing, StoredAttempt, SyncedState};

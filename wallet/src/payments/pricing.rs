@@ -330,6 +330,14 @@ impl Pricing {
     }
 }
 
+/// Tries `next` if the money is not enough for what was `planned`.
+pub fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Result<T> {
+    match planned {
+        Err(error) if error.lacks_funds() => next(),
+        planned => planned,
+    }
+}
+
 /// The extra rate that a replacement pays for its own bytes.
 pub fn incremental_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
     match nodes.light_client() {

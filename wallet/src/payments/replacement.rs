@@ -3,8 +3,9 @@
 
 use tally_primitives::hash::{LockHash, Txid};
 
+use super::lookup::lock_of;
 use super::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
-use super::pricing::{Price, PricedPayment, Pricing, RateSource, incremental_rate, parents_of, step_above};
+use super::pricing::{Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above};
 use super::selection::SelectionError;
 use super::unconfirmed::WaitingPayment;
 use super::{OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
@@ -217,7 +218,7 @@ fn find_coins(
     let snapshot = &synced.snapshot;
     let inputs = &payment.transaction.inputs;
 
-    let policy = inputs.first().and_then(|input| wallet.file.state().policies.get(&input.witness.policy.hash()));
+    let policy = inputs.first().and_then(|input| wallet.file.state().policies.get(&lock_of(input)));
     let Some(name) = policy.map(|known| known.name.clone()) else {
         let spent = payment.own_coins(snapshot)?;
         let coins = payment.other_coins(wallet, snapshot);
@@ -243,12 +244,4 @@ fn with_fee_from_payment(request: &Request, max_to: Option<LockHash>) -> Request
         last.amount = SendAmount::Max;
     }
     request
-}
-
-/// Tries `next` if the money is not enough for what was `planned`.
-pub fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Result<T> {
-    match planned {
-        Err(error) if error.lacks_funds() => next(),
-        planned => planned,
-    }
 }

@@ -1,5 +1,5 @@
 //! The commands that the wallet advises for an order or a transaction. People paste them, and most of them move money.
-//! So [`AdvisedCommand::line`] builds all of them, and a test gives each to the parser.
+//! So [`AdvisedCommand::line`] builds all of them, and a test gives each to the parser. Add a new one to that test.
 
 use std::fmt;
 

@@ -6,7 +6,7 @@ use clap_complete::Shell;
 use tally_process::arguments;
 use tally_process::help::{self, Groups};
 
-use super::commands::fee_bumping::{ChangeWaiting, bump, cancel, speed_up};
+use super::commands::fee_bumping::{FeeBumpArgs, bump, cancel, speed_up};
 use super::commands::partial::PartialCommand;
 use super::commands::{
     Printed, addresses, channel, coins, create, history, messages, names, orders, outline, partial, policy, send, swap,
@@ -80,9 +80,9 @@ pub enum Command {
     /// Raise the fee of an unconfirmed transaction by replacing it (RBF)
     Bump(bump::Bump),
     /// Speed up an unconfirmed transaction, from you or to you, with a child that pays for its parent (CPFP)
-    SpeedUp(ChangeWaiting),
+    SpeedUp(FeeBumpArgs),
     /// Cancel an unconfirmed transaction by replacing it with one to yourself
-    Cancel(ChangeWaiting),
+    Cancel(FeeBumpArgs),
     /// End a stuck order and free its coins, although it may still confirm
     Abandon(orders::Abandon),
     /// Move all coins of another recovery phrase, wallet file or private keys into this wallet

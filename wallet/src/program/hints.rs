@@ -1,5 +1,6 @@
 //! The line after an error that says what to do. Its commands begin with `wallet`, and
-//! [`for_wallet`](super::advice::for_wallet) adds the wallet's name when the hint is printed.
+//! [`for_wallet`](super::advice::for_wallet) adds the wallet's name when the hint is printed. Beside a local testnet,
+//! `local.rs` may have a better hint.
 
 use tally_primitives::address::AddressError;
 use tally_primitives::units::Amount;
@@ -337,7 +338,10 @@ fn for_waiting(error: &WaitingError) -> Option<Hint> {
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => {
             return Some(Hint::new("name a higher rate with --fee-rate").needing(&["fee-rate"]));
         }
-        WaitingError::NotEnough(_) => "`--from-payment` takes the higher fee from what the recipient gets",
+        WaitingError::NotEnough(_) => {
+            let text = "`--from-payment` takes the higher fee from what the recipient gets";
+            return Some(Hint::new(text).needing(&["from-payment"]));
+        }
         _ => return None,
     };
     Some(Hint::new(text))

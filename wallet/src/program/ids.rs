@@ -7,17 +7,17 @@ use tally_primitives::hash::Txid;
 use tally_primitives::text::hex_digits;
 use tally_primitives::transaction::OutPoint;
 
+use super::table::TXID_DIGITS;
 use super::{Context, Result};
 use crate::payments::{OnlineWallet, OrderHandling, SyncOptions, few};
 use crate::sources::Scope;
 
 /// Fewer digits could be the number of an order.
 const MIN_DIGITS: usize = 4;
-const ALL_DIGITS: usize = 64;
 
 #[derive(Debug, thiserror::Error)]
 pub enum IdError {
-    #[error("expected a transaction id: {ALL_DIGITS} hex digits, or at least the first {MIN_DIGITS}")]
+    #[error("expected a transaction id: {TXID_DIGITS} hex digits, or at least the first {MIN_DIGITS}")]
     NotATxid,
     #[error("expected a coin: TXID:INDEX")]
     NotACoin,
@@ -51,7 +51,7 @@ impl FromStr for TypedTxid {
         let text = text.to_ascii_lowercase().replace("...", "…");
         let (start, end) = text.split_once('…').unwrap_or((&text, ""));
         let is_hex = start.chars().chain(end.chars()).all(|digit| digit.is_ascii_hexdigit());
-        if !is_hex || start.len() < MIN_DIGITS || start.len() + end.len() > ALL_DIGITS {
+        if !is_hex || start.len() < MIN_DIGITS || start.len() + end.len() > TXID_DIGITS {
             return Err(IdError::NotATxid);
         }
         Ok(TypedTxid::Short { start: start.to_owned(), end: end.to_owned() })

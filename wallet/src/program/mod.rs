@@ -202,7 +202,7 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
 
             let text = error.render().to_string();
             let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
-            let hint = hint_for_options(words).or_else(|| local::usage_hint(error, words));
+            let hint = hint_for_send_syntax(words).or_else(|| local::usage_hint(error, words));
             match hint.as_deref().or(tips.find(|tip| tip.contains("similar"))) {
                 Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),
                 None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
@@ -213,7 +213,7 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
 }
 
 /// The hint for `wallet send 5 --to bob` and `wallet send --to bob --amount 5`. `words` is the command line.
-fn hint_for_options(words: &[OsString]) -> Option<String> {
+fn hint_for_send_syntax(words: &[OsString]) -> Option<String> {
     let mut words = words.to_vec();
     let to = shell::take_option(&mut words, "--to");
     let amount = shell::take_option(&mut words, "--amount");

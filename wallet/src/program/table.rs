@@ -105,10 +105,10 @@ fn wrap_indented(text: &str, width: usize) -> Vec<String> {
     lines.iter().map(|line| format!("{INDENT}{line}")).collect()
 }
 
+pub(super) const TXID_DIGITS: usize = 64;
+
 /// Shortens `TXID` or `TXID:INDEX`.
 pub(super) fn shorten_id(id: &str) -> String {
-    const TXID_DIGITS: usize = 64;
-
     match id.split_at_checked(TXID_DIGITS) {
         Some((txid, index)) => ShortId::START.of(txid) + index,
         None => id.to_owned(),

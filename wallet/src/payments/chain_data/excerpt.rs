@@ -16,7 +16,7 @@ use tally_rpc::client::{Client, ClientError};
 
 use crate::keys::{Addresses, KeyPath, Keychain};
 use crate::ledger::{
-    ChangeSet, KnownBlock, Ledger, OwnedCoin, Record, Snapshot, State, Update, saturating_sum, spendable, sum,
+    ChangeSet, KnownBlock, Ledger, OwnedCoin, Record, Rows, Snapshot, State, Update, saturating_sum, spendable, sum,
 };
 use crate::payments::Result;
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError};
@@ -29,6 +29,7 @@ const MAX_ATTEMPTS: u32 = 20;
 
 pub struct ExcerptQuery<'a> {
     pub amount: Amount,
+    pub keychains: Rows,
     /// The content of the wallet file.
     pub state: &'a State,
     pub coinbase_maturity: u32,
@@ -42,8 +43,7 @@ impl ExcerptQuery<'_> {
         ledger: &mut Ledger,
         nodes: &mut Nodes,
     ) -> Result<Option<Snapshot>> {
-        let paths_of =
-            |keychain| (0..self.state.rows[keychain].horizon()).map(move |index| KeyPath { keychain, index });
+        let paths_of = |keychain| (0..self.keychains[keychain].horizon()).map(move |index| KeyPath { keychain, index });
         let paths: Vec<KeyPath> = Keychain::ALL.into_iter().flat_map(paths_of).collect();
         if paths.len() > MAX_ADDRESSES || nodes.light_client().is_some() {
             return Ok(None);

@@ -12,7 +12,7 @@ use tally_primitives::units::Amount;
 
 use self::tip_tracker::TipTracker;
 use super::Result;
-use crate::events::{EventSink, FileEvent};
+use crate::events::EventSink;
 use crate::files::cache::Cache;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, Addresses, KeyPath};
@@ -66,8 +66,8 @@ impl ChainData {
     pub fn scan(&mut self, nodes: &mut Nodes, file: &WalletFile, keychains: Rows) -> Result<Snapshot> {
         let book = &file.state().book;
         let last_seen = self.ledger.blocks.last().map(|block| block.height);
-        self.tips.note_stored_tips(last_seen, book);
-        self.tips.remember_branch(&self.ledger);
+        self.tips.remember_tip(book.highest_tip());
+        self.tips.remember_ledger(&self.ledger);
 
         let snapshot =
             scan_chain(&mut self.addresses, &mut self.ledger, keychains, Scope::Coins, nodes, Some(&file.path))?;
@@ -82,28 +82,21 @@ impl ChainData {
         let Some(snapshot) = query.scan(&mut self.addresses, &mut self.ledger, nodes)? else { return Ok(None) };
         self.excerpt_for = Some(query.amount);
 
-        // An excerpt lacks transactions on every branch, so it cannot show that the node is on another one.
-        self.tips.note_stored_tips(None, &query.state.book);
+        // An excerpt lacks transactions on every branch, so it shows neither another branch nor a gap in the history.
+        self.tips.remember_tip(query.state.book.highest_tip());
         self.tips.compare(nodes, &snapshot, None)?;
         Ok(Some(Snapshot { is_behind: self.tips.is_node_behind(), ..snapshot }))
     }
 
-    /// Writes the cache, unless another process has the wallet's lock: if two wrote at the same time, both results
-    /// would be lost. An unwritten cache only costs time.
-    pub fn save(&mut self, file: &mut WalletFile, snapshot: &Snapshot, events: &EventSink) {
-        let Ok(_lock) = file.try_lock() else { return };
-
+    /// Writes the cache, unless the old one is worth more. The caller holds the wallet's lock.
+    pub fn save(&mut self, file: &WalletFile, snapshot: &Snapshot) -> Result<(), FileError> {
         // Another node knows more than one that is behind or lacks history.
         let is_incomplete = snapshot.is_behind || snapshot.gap_until.is_some() || self.excerpt_for.is_some();
-        // Only the old cache shows that a shorter chain is another branch, or that a payment has left the chain.
-        let needs_old_cache = self.tips.shorter_chain().is_some() || file.has_unwritten_news();
-        if is_incomplete || needs_old_cache {
-            return;
+        // Only the old cache shows that a shorter chain is another branch.
+        if is_incomplete || self.tips.shorter_chain().is_some() {
+            return Ok(());
         }
 
-        let saved = self.cache.save(&file.path, &self.addresses, &mut self.ledger);
-        if let Err(error @ FileError::Occupied { .. }) = saved {
-            events.emit(FileEvent::CacheOccupied(error));
-        }
+        self.cache.save(&file.path, &self.addresses, &mut self.ledger)
     }
 }

@@ -48,13 +48,13 @@ impl TipTracker {
         matches!(self.shorter_chain, Some(BlindSpot::Behind { .. }))
     }
 
-    pub(super) fn note_stored_tips(&mut self, of_ledger: Option<Height>, book: &Book) {
-        let stored = of_ledger.max(book.highest_tip());
-        self.highest_tip = self.highest_tip.max(stored.unwrap_or_default());
+    pub(super) fn remember_tip(&mut self, tip: Option<Height>) {
+        self.highest_tip = self.highest_tip.max(tip.unwrap_or_default());
     }
 
     /// Call this before a scan, which removes from the ledger what the node lacks.
-    pub(super) fn remember_branch(&mut self, ledger: &Ledger) {
+    pub(super) fn remember_ledger(&mut self, ledger: &Ledger) {
+        self.remember_tip(ledger.blocks.last().map(|block| block.height));
         self.seen_branch.remember(ledger);
     }
 

@@ -10,6 +10,7 @@ use tally_primitives::transaction::OutPoint;
 use crate::events::ProgressEvent;
 use crate::keys::Keychain;
 use crate::ledger::{Entry, readable};
+use crate::payments::lists::few;
 use crate::payments::{SyncedState, Wallet};
 use crate::sources::{Nodes, known};
 
@@ -19,7 +20,7 @@ const MAX_NAMES: usize = 3;
 /// For each transaction a node reads a whole block. For more than this many the owner is told why it takes a while.
 const MANY: usize = 500;
 
-/// Whether the label of a payment depends on the transaction itwallet. Without any labels no transaction need be read.
+/// Whether the label of a payment depends on the transaction itself. Without any labels no transaction need be read.
 pub fn needs_details(wallet: &Wallet, entry: &Entry) -> bool {
     let state = wallet.file.state();
     let first = OutPoint { txid: entry.txid, index: 0 };
@@ -57,7 +58,7 @@ pub fn read_details(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes
             Err(_) => break,
         }
     }
-    wallet.chain.save(&mut wallet.file, &synced.snapshot, &wallet.events);
+    wallet.save_cache(&synced.snapshot);
 }
 
 /// The label of a payment, or else the labels of its recipients. The labels of the coins that it spends do not matter.
@@ -110,12 +111,4 @@ fn paid_by(wallet: &Wallet, entry: &Entry) -> Vec<(Option<OutPoint>, LockHash)> 
     }
     let place = |(index, lock)| (Some(OutPoint { txid: entry.txid, index }), lock);
     outputs.into_iter().map(place).collect()
-}
-
-/// The first names of a list, and how many more there are: `Anna, Bob and 3 more`.
-pub fn few(names: &[String], most: usize) -> String {
-    match names.split_at_checked(most) {
-        Some((first, rest)) if !rest.is_empty() => format!("{} and {} more", first.join(", "), rest.len()),
-        _ => names.join(", "),
-    }
 }

@@ -20,7 +20,7 @@ use crate::orders::OrderId;
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
-pub use details::{few, label_of, memo_of, needs_details, read_details, recipients_of};
+pub use details::{label_of, memo_of, needs_details, read_details, recipients_of};
 pub(super) use entries::{Payees, list_entries, notes_of_ended, payees_of};
 pub use rewards::find_rewards;
 

@@ -89,7 +89,7 @@ impl Wallet {
         let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
 
         self.file.remember(&synced.snapshot.changes);
-        self.chain.save(&mut self.file, &synced.snapshot, &self.events);
+        self.save_cache(&synced.snapshot);
         Ok(synced)
     }
 
@@ -98,7 +98,7 @@ impl Wallet {
         let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
 
         self.file.update_locked(lock, &synced.snapshot.changes)?;
-        self.chain.save(&mut self.file, &synced.snapshot, &self.events);
+        self.save_cache(&synced.snapshot);
         Ok(synced)
     }
 }
@@ -148,7 +148,7 @@ fn scan_and_report_lag(wallet: &mut Wallet, nodes: &mut Nodes, excerpt_for: Opti
     let lag = |wallet: &Wallet| wallet.chain.tips.shorter_chain().and_then(event_if_far_below);
     let was_reported = lag(wallet).is_some();
 
-    let snapshot = wallet.scan(nodes, excerpt_for)?;
+    let snapshot = wallet.scan(nodes, wallet.file.state().rows, excerpt_for)?;
     if !was_reported && let Some(event) = lag(wallet) {
         wallet.events.emit(event);
     }

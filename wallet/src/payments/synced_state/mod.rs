@@ -6,11 +6,11 @@
 //! | `substitutes` | the last step of that: has the owner paid a stuck order in another way? |
 //! | `ancestors` | fetches the ancestors of a new transaction |
 //! | `store` | writes the orders to the wallet file |
-//! | `outbox` | adds a transaction to its order, stores it, and broadcasts it |
+//! | `broadcast` | adds a transaction to its order, stores it, and broadcasts it |
 
 mod ancestors;
+mod broadcast;
 mod observe;
-mod outbox;
 mod store;
 mod substitutes;
 
@@ -23,8 +23,8 @@ use crate::ledger::Snapshot;
 use crate::orders::{Answer, BlindSpot, Book, Effect, Event, Order, OrderError, OrderId, OrderRef, Review, View};
 use crate::policies::UnixTime;
 
+pub use broadcast::{Outgoing, StoredAttempt};
 pub(super) use observe::{Observation, observe};
-pub use outbox::{Outgoing, StoredAttempt};
 
 /// A wallet's coins and orders, as of one sync. After the next sync, use only the value that it returns.
 #[derive(Debug)]

@@ -53,8 +53,8 @@ pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Re
 
 impl SyncedState {
     /// Scans and observes again within a command. Returns what to send again.
-    pub(crate) fn rescan(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Vec<Effect>> {
-        let snapshot = wallet.scan(nodes, wallet.chain.excerpt_for())?;
+    pub(in crate::payments) fn rescan(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Vec<Effect>> {
+        let snapshot = wallet.scan(nodes, wallet.file.state().rows, wallet.chain.excerpt_for())?;
         let Observation { synced, to_resend } = observe(wallet, nodes, snapshot)?;
 
         *self = SyncedState { earlier_doubts: mem::take(&mut self.earlier_doubts), ..synced };

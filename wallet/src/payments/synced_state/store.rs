@@ -51,14 +51,18 @@ impl SyncedState {
         wallet.archive()?.append(wallet.params.genesis_hash(), &receipts, &wallet.file.state().paid).map(Some)
     }
 
-    /// Handles an event whose only effect is [`Effect::Store`].
+    /// Handles an event whose only effect is to store the orders.
     pub fn record(&mut self, wallet: &mut Wallet, lock: &FileLock, event: Event) -> Result<()> {
         self.handle(event)?;
         Ok(self.store(wallet, lock, &ChangeSet::default())?)
     }
 
-    /// Everything else can wait for the end of the sync.
-    pub(crate) fn store_new_doubts(&mut self, wallet: &mut Wallet, lock: &FileLock) -> Result<(), FileError> {
+    /// Stores the orders if their doubts have changed. That must happen before the owner hears of a setback.
+    pub(in crate::payments) fn store_new_doubts(
+        &mut self,
+        wallet: &mut Wallet,
+        lock: &FileLock,
+    ) -> Result<(), FileError> {
         if self.book.doubts() == wallet.file.state().book.doubts() {
             return Ok(());
         }

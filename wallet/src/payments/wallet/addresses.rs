@@ -41,7 +41,7 @@ impl Wallet {
         Address::new(self.params.address_prefix.clone(), lock)
     }
 
-    pub(crate) fn addresses_of(&self, locks: &BTreeSet<LockHash>) -> Vec<Address> {
+    pub(in crate::payments) fn addresses_of(&self, locks: &BTreeSet<LockHash>) -> Vec<Address> {
         locks.iter().map(|lock| self.address_to(*lock)).collect()
     }
 
@@ -109,7 +109,7 @@ impl Wallet {
     }
 
     /// What [`Wallet::mark_given_out`] changes, as far as the wallet has derived its addresses.
-    pub(crate) fn given_out_by(&self, transaction: &Transaction) -> ChangeSet {
+    pub(in crate::payments) fn given_out_by(&self, transaction: &Transaction) -> ChangeSet {
         let mut changes = ChangeSet::default();
         for path in transaction.outputs.iter().filter_map(|output| self.chain.addresses.path_of(&output.lock)) {
             changes.merge(ChangeSet::revealed(path.keychain, path.index.saturating_add(1)));

@@ -12,13 +12,13 @@ use tally_primitives::units::{Amount, Height};
 
 use super::Result;
 use super::chain_data::{ChainData, ExcerptQuery};
-use crate::events::EventSink;
+use crate::events::{EventSink, FileEvent};
 use crate::files::archive::Archive;
 use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, CoinType, Keychain};
-use crate::ledger::{ChangeSet, Label, OwnedCoin, Snapshot, Withheld, sum};
+use crate::ledger::{ChangeSet, Label, OwnedCoin, Rows, Snapshot, Withheld, sum};
 use crate::orders::Receipt;
 use crate::sources::Nodes;
 
@@ -69,6 +69,20 @@ impl Wallet {
         self.file.remember(&used);
     }
 
+    /// An unwritten cache only costs time, so this never fails.
+    pub(super) fn save_cache(&mut self, snapshot: &Snapshot) {
+        // If two processes wrote at the same time, both results would be lost.
+        let Ok(_lock) = self.file.try_lock() else { return };
+
+        // The next sync must find this news again. Only the old cache shows that a payment has left the chain.
+        if self.file.has_unwritten_news() {
+            return;
+        }
+        if let Err(error @ FileError::Occupied { .. }) = self.chain.save(&self.file, snapshot) {
+            self.events.emit(FileEvent::CacheOccupied(error));
+        }
+    }
+
     /// Keeps other processes from changing the wallet or paying with it, and reads what they have done so far.
     pub fn lock(&mut self) -> Result<FileLock> {
         let lock = self.file.lock()?;
@@ -76,19 +90,22 @@ impl Wallet {
         Ok(lock)
     }
 
-    /// Asks the nodes for the wallet's transactions and coins. With `excerpt_for`, it fetches only enough coins for that
-    /// amount, if possible.
-    pub(super) fn scan(&mut self, nodes: &mut Nodes, excerpt_for: Option<Amount>) -> Result<Snapshot> {
-        let state = self.file.state();
+    /// Asks the nodes for the transactions and coins of the addresses that `keychains` reach. With `excerpt_for`, it
+    /// fetches only enough coins for that amount, if possible.
+    pub(super) fn scan(&mut self, nodes: &mut Nodes, keychains: Rows, excerpt_for: Option<Amount>) -> Result<Snapshot> {
         if let Some(amount) = excerpt_for {
-            let query = ExcerptQuery { amount, state, coinbase_maturity: self.params.coinbase_maturity };
+            let query = ExcerptQuery {
+                amount,
+                keychains,
+                state: self.file.state(),
+                coinbase_maturity: self.params.coinbase_maturity,
+            };
             if let Some(snapshot) = self.chain.scan_excerpt(nodes, &query)? {
                 return Ok(snapshot);
             }
         }
 
         // A complete scan builds on the cache, never on an excerpt.
-        let keychains = state.rows;
         if excerpt_for.is_some() || self.chain.excerpt_for().is_some() {
             self.load_cache();
         }
@@ -102,7 +119,7 @@ impl Wallet {
             let mut far = keychains;
             far.look_beyond(gap);
 
-            let snapshot = self.chain.scan(nodes, &self.file, far)?;
+            let snapshot = self.scan(nodes, far, None)?;
             self.file.remember(&snapshot.changes);
             if self.file.state().rows == keychains {
                 return Ok(());

@@ -232,7 +232,7 @@ impl Wallet {
 
     /// Remembers the policies that hold the change of channels, and returns the names of the new ones. Forgets those that it has named and that are
     /// empty. Without a node it finds nothing, and the next look tries again.
-    pub(crate) fn find_channel_change(&self, nodes: &mut Nodes, changes: &mut ChangeSet) -> Vec<String> {
+    pub(in crate::payments) fn find_channel_change(&self, nodes: &mut Nodes, changes: &mut ChangeSet) -> Vec<String> {
         if nodes.light_client().is_some() {
             return Vec::new();
         }

@@ -29,9 +29,9 @@ fn meaning(command: Command) -> AdvisedCommand {
             _ => panic!("no advice has these options: {args:?}"),
         },
         Command::Abandon(args) => AdvisedCommand::Abandon(args.order),
-        Command::Bump(args) => match args.change.paying.fee.fee_rate {
-            None => AdvisedCommand::Bump(shown(args.change.payment)),
-            Some(_) => AdvisedCommand::BumpWithRate(shown(args.change.payment)),
+        Command::Bump(args) => match args.common.paying.fee.fee_rate {
+            None => AdvisedCommand::Bump(shown(args.common.payment)),
+            Some(_) => AdvisedCommand::BumpWithRate(shown(args.common.payment)),
         },
         Command::SpeedUp(args) => AdvisedCommand::SpeedUp(shown(args.payment)),
         Command::Cancel(args) => AdvisedCommand::Cancel(shown(args.payment)),

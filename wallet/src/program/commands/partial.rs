@@ -31,7 +31,7 @@ use crate::orders::{Answer, Command};
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, SyncOptions, WaitingError, Wallet, WalletError, list};
+use crate::payments::{Funds, OnlineWallet, SyncOptions, WaitingError, Wallet, WalletError, list_txids};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
@@ -431,7 +431,7 @@ fn send_finished(
         }
     };
     if !replaced.is_empty() {
-        context.notices.note(format_args!("{txid} replaces {}", list(&replaced)));
+        context.notices.note(format_args!("{txid} replaces {}", list_txids(&replaced)));
     }
     Ok(txid)
 }

@@ -1,6 +1,7 @@
-//! What all commands that pay have in common: they sign a transaction, ask the owner, store it, and broadcast it.
+//! What `send`, `retry`, `bump`, `cancel` and `speed-up` have in common: they sign a transaction, ask the owner, store
+//! it, and broadcast it.
 //!
-//! Each step needs the result of the one before, so no command can store without consent, or broadcast without storing.
+//! Each step needs the result of the one before, so none of them can store without consent, or broadcast without storing.
 
 use serde::Serialize;
 use tally_primitives::address::Address;
@@ -196,7 +197,7 @@ impl<'a> Session<'a> {
         Ok(Sent { order: Some(id), status: Some(synced.review().status(order)), ..result.with_doubt(doubt) })
     }
 
-    /// Steps 3 to 5 of [`send`](super::send::send), for the other commands that pay.
+    /// Steps 3 to 5 of [`send`](super::send::send) in one call.
     pub fn sign_and_send(&mut self, draft: Draft) -> Result<Sent> {
         let signed = self.sign(draft)?;
         if self.consent.dry_run {

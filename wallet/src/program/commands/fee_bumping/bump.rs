@@ -3,7 +3,7 @@
 use clap::Args;
 use tally_primitives::address::Address;
 
-use super::{ChangeWaiting, urgent_pricing};
+use super::{FeeBumpArgs, urgent_pricing};
 use crate::orders::Command;
 use crate::payments::pricing::PricedPayment;
 use crate::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
@@ -16,10 +16,12 @@ use crate::program::{Context, Result};
 ///
 /// Both are attempts of the same [order](crate::orders), and spend the same coins. So at most one of them can confirm.
 pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
-    let txid = args.change.payment.resolve(context)?;
-    let consent = args.change.paying.consent;
+    // A short id needs a sync of its own, which sends nothing.
+    let txid = args.common.payment.resolve(context)?;
+    let consent = args.common.paying.consent;
 
-    // The session syncs the wallet, and locks it so that no other process replaces the same payment.
+    // The session locks the wallet, so that no other process replaces the same payment. Then it syncs, and sends again
+    // what the node has forgotten.
     let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
 
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
@@ -52,13 +54,13 @@ pub struct Bump {
     #[arg(long)]
     pub from_payment: bool,
     #[command(flatten)]
-    pub change: ChangeWaiting,
+    pub common: FeeBumpArgs,
 }
 
 /// Plans the replacement, and writes the summary that the owner agrees to.
 fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> Result<Draft> {
     let Session { context, online, synced, .. } = session;
-    let fee = &args.change.paying.fee;
+    let fee = &args.common.paying.fee;
     let txid = original.payment.txid;
 
     let pricing = urgent_pricing(fee, &mut online.nodes)?;

@@ -4,7 +4,7 @@ use serde::Serialize;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 
-use super::{ChangeWaiting, urgent_pricing};
+use super::{FeeBumpArgs, urgent_pricing};
 use crate::orders::{Command, Event, OrderId, Receipt, Status};
 use crate::payments::pricing::PricedPayment;
 use crate::payments::replacement::Replaceable;
@@ -17,7 +17,7 @@ use crate::program::{Context, Result, prompt};
 use crate::sources::Scope;
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
-pub(crate) fn cancel(context: &Context, args: &ChangeWaiting) -> Result<Printed> {
+pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let typed = args.payment.resolve(context)?;
     let consent = args.paying.consent;
 

@@ -20,7 +20,7 @@ use crate::program::options::{FeeOptions, Paying, pasted};
 use crate::sources::Nodes;
 
 #[derive(Debug, Args)]
-pub struct ChangeWaiting {
+pub struct FeeBumpArgs {
     /// The unconfirmed transaction, as `wallet history` shows it
     #[arg(value_name = "TXID", value_parser = pasted::<TypedTxid>)]
     pub payment: TypedTxid,

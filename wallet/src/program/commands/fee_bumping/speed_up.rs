@@ -5,19 +5,18 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::units::FeeRate;
 
-use super::{ChangeWaiting, urgent_pricing};
+use super::{FeeBumpArgs, urgent_pricing};
 use crate::ledger::OwnedCoin;
 use crate::orders::{Command, Terms};
 use crate::payments::plan::{FeeLimit, Request};
-use crate::payments::pricing::{PricedPayment, Pricing, RateSource, incremental_rate, step_above};
-use crate::payments::replacement::if_short;
+use crate::payments::pricing::{PricedPayment, Pricing, RateSource, if_short, incremental_rate, step_above};
 use crate::payments::unconfirmed::WaitingPayment;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Session};
 use crate::program::{Context, Result};
 
-pub(crate) fn speed_up(context: &Context, args: &ChangeWaiting) -> Result<Printed> {
+pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let txid = args.payment.resolve(context)?;
     let consent = args.paying.consent;
     let fee = &args.paying.fee;

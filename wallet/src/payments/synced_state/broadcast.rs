@@ -3,8 +3,8 @@
 //!
 //! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
 //!
-//! The answer may never come: the connection breaks, or the program is killed. So every sync sends again what the
-//! node lacks (`sync/orders.rs`).
+//! The answer may never come: the connection breaks, or the program is killed. So an ordinary sync sends again what
+//! the node lacks (`sync/orders.rs`).
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -29,7 +29,7 @@ use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
-/// An attempt that keeps the rule, but that is only in memory. [`SyncedState::store_attempt`] is its next step.
+/// An attempt that its order has accepted, but that is only in memory. [`SyncedState::store_attempt`] is its next step.
 #[derive(Debug)]
 pub struct Outgoing {
     pub order: OrderId,
@@ -216,7 +216,8 @@ impl SyncedState {
         failpoint::hit("payment.written");
         let is_unsent = |parent: &Txid| !self.view.has(parent) && self.review().to_send().contains(parent);
         let sent = match self.submit(&mut online.nodes, &txid, is_unsent) {
-            // A node also refuses a transaction that it has just put into a block.
+            // A node also refuses a transaction that it has just put into a block. So a refusal counts only after
+            // another scan.
             Err(error) if !error.is_unreachable() && self.finds_after_rescan(online, &txid) => Ok(()),
             sent => sent,
         };
@@ -224,9 +225,11 @@ impl SyncedState {
         sent
     }
 
+    /// Gives a node a transaction that the wallet file has: a new attempt, or one that a sync sends again.
+    ///
     /// Its owner has agreed to the fee, so the node need not suspect a mistake. A parent that `is_unsent` goes with it,
     /// because the child may pay for both.
-    pub(crate) fn submit(
+    pub(in crate::payments) fn submit(
         &self,
         nodes: &mut Nodes,
         txid: &Txid,
