@@ -65,7 +65,7 @@ pub struct Global {
     pub json: bool,
 }
 
-/// What every command that pays takes.
+/// The fee and consent options of the commands that pay.
 #[derive(Debug, Args)]
 pub struct Paying {
     #[command(flatten)]

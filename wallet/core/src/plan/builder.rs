@@ -56,7 +56,7 @@ pub fn choose(request: &Request, exact_sum: Amount, coins: &[(&OwnedCoin, usize)
         coins.iter().map(|(coin, input_size)| Candidate { value: coin.value, input_size: *input_size }).collect();
     let target = target(request, exact_sum, coins);
 
-    // 2. Select. A `max` recipient gets the rest of all useful coins, so there is no choice and no change.
+    // 2. Select. With `max`, the payment spends every coin that is worth its fee, and has no change.
     let max_to = max_recipient(request);
     let (selection, rest) = match max_to {
         Some(_) => selection::select_all(&candidates, &target)?,

@@ -17,7 +17,7 @@ use crate::sources::{Nodes, known};
 /// More names would push the rest of the line out of sight.
 const MAX_NAMES: usize = 3;
 
-/// For each transaction a node reads a whole block. For more than this many the owner is told why it takes a while.
+/// A node reads a whole block for each transaction. Above this number of transactions, the wallet reports the delay.
 const MANY: usize = 500;
 
 /// Whether the label of a payment depends on the transaction itself. Without any labels no transaction need be read.

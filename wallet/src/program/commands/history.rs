@@ -67,7 +67,7 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
     let (OnlineWallet { mut wallet, mut nodes }, synced) = look(context, Scope::History)?;
     let entries: Vec<&Entry> = synced.snapshot.history.iter().take(options.limit.unwrap_or(usize::MAX)).collect();
     let owners = context.owners();
-    let is_needed = |entry: &&Entry| needs_details(&wallet, entry) || entry.is_ours && !owners.names().0.is_empty();
+    let is_needed = |entry: &&Entry| needs_details(&wallet, entry) || (entry.is_ours && !owners.names().0.is_empty());
     let unread: Vec<&Entry> = entries.iter().copied().filter(is_needed).collect();
     read_details(&mut wallet, &synced, &mut nodes, &unread);
     let rewards = find_rewards(&wallet, &mut nodes, &synced.snapshot);
