@@ -1,8 +1,8 @@
 //! The fee rate that confirms a transaction within a number of blocks.
 //!
 //! Miners first take everything that pays more: what waits in the mempool (the *queue*), and what arrives in the
-//! meantime (the *inflow*). The forecast expects the inflow of the last few blocks to go on. It advises the lowest rate
-//! at which both together leave room in time.
+//! meantime (the *inflow*). The forecast expects the inflow of the last few blocks to go on, and to vary as it has.
+//! It advises the lowest rate at which both together leave room in time.
 //!
 //! Just after a start the node has seen no inflow, and may lack the queue. Only then does the
 //! [record of past blocks](super::estimate) decide.
@@ -25,8 +25,9 @@ const UNUSED_BYTES: usize = 127;
 /// would go first.
 const STEP: u64 = 100;
 
-/// The inflow varies, so the forecast expects more than the average.
-const EXPECTED_INFLOW_PERCENT: u64 = 120;
+/// The forecast expects the average inflow and 1.3 standard deviations. A normal distribution stays below that in nine
+/// cases of ten.
+const MARGIN_PERCENT: u64 = 130;
 
 /// Times are in hundredths of the interval between two blocks.
 const ONE_BLOCK: u64 = 100;
@@ -42,7 +43,6 @@ pub struct Forecast {
     blocks: u32,
     /// The bytes of transactions in a block.
     room: usize,
-    waiting_bytes: usize,
     /// The highest rate first. Each level includes those before it.
     levels: Vec<Level>,
     /// The time in which the inflow has arrived, and the part of it since the last block.
@@ -61,16 +61,22 @@ struct Level {
     rate: FeeRate,
     queued: u64,
     arrived: u64,
+    /// The variance of the bytes that arrive in one interval.
+    variance: u64,
+}
+
+/// A chunk of the queue, or a transaction of the inflow.
+struct Competitor {
+    rate: FeeRate,
+    size: u64,
+    /// The index of the interval in which it has arrived. `None` in the queue.
+    interval: Option<usize>,
 }
 
 impl Forecast {
     /// The fee rate to offer for `size` bytes that must be in one block. `None` if blocks have room, and the node has
     /// seen too few confirmations to say that its minimum is enough.
     pub fn rate_for(&self, size: usize) -> Option<FeeRate> {
-        if self.waiting_bytes == 0 || self.waiting_bytes.saturating_add(size) <= self.room {
-            return self.floor;
-        }
-
         let to_beat = (1..=self.blocks).map(|block| self.rate_to_beat(block, size)).fold(self.ceiling, Option::min);
 
         let above = to_beat.map(|rate| rate.to_notches_per_kilobyte().saturating_add(STEP));
@@ -86,17 +92,20 @@ impl Forecast {
         let time_left = (u64::from(block) * ONE_BLOCK - self.time_since_block).max(ONE_BLOCK / 2);
 
         let leaves_room = |level: &Level| {
-            let ahead = level.queued + self.expected_inflow(level, time_left);
-            // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block. It
-            // can wait for a block in which one payment fewer arrives than expected.
-            let has_gap = block == 1 || self.expected_inflow(level, ONE_BLOCK) <= room_beside + USUAL_SIZE as u64;
+            // The variances of the intervals add up, so the margin grows only with the square root of their number.
+            let margin = level.variance.saturating_mul(block.into()).isqrt() * MARGIN_PERCENT / 100;
+            let ahead = level.queued + self.average_inflow(level, time_left) + margin;
+
+            // Gaps in several blocks do not add up. A large transaction must fit beside the inflow of one block. If
+            // that is only one payment, it can wait for a block without one.
+            let has_gap = block == 1 || self.average_inflow(level, ONE_BLOCK) <= room_beside.max(USUAL_SIZE as u64);
             ahead <= room_before + room_beside && has_gap
         };
         self.levels.get(self.levels.partition_point(leaves_room)).map(|level| level.rate)
     }
 
-    fn expected_inflow(&self, level: &Level, time: u64) -> u64 {
-        (level.arrived * time * EXPECTED_INFLOW_PERCENT).div_ceil(100 * self.observed_time)
+    fn average_inflow(&self, level: &Level, time: u64) -> u64 {
+        (level.arrived * time).div_ceil(self.observed_time)
     }
 }
 
@@ -112,7 +121,7 @@ impl Mempool {
         let room = self.block_room().max(USUAL_SIZE);
 
         let intervals = self.busy_intervals(room);
-        let arrived = Vec::from_iter(intervals.iter().map(|levels| arrived_bytes(levels)));
+        let arrived = Vec::from_iter(intervals.iter().map(|interval| bytes_of(interval)));
         let time_since_block = time_since_block(&arrived);
         let whole_intervals = arrived.len().saturating_sub(1) as u64;
         let observed_time = (whole_intervals * ONE_BLOCK + time_since_block).max(MIN_OBSERVED_BLOCKS * ONE_BLOCK);
@@ -121,56 +130,40 @@ impl Mempool {
         let blocks_known = u64::from(self.inflow.blocks_seen()).max(arrived.iter().sum::<u64>() / room as u64);
         let blocks = if blocks_known < MIN_OBSERVED_BLOCKS { 1 } else { target };
 
-        let mut levels = self.queued_levels(room, blocks);
-        levels.extend(intervals.into_iter().flatten());
-        levels.sort_by_key(|level| Reverse(level.rate));
-        for index in 1..levels.len() {
-            levels[index].queued += levels[index - 1].queued;
-            levels[index].arrived += levels[index - 1].arrived;
-        }
+        let levels = levels_of(self.best_chunks(room, blocks), &intervals);
 
         let minimum = self.policy.min_fee_rate;
         let floor = match self.inflow.blocks_seen() {
             0 => self.recorded_rate(target),
             _ => self.estimate(MAX_TARGET_BLOCKS).and(Some(minimum)),
         };
-        Forecast {
-            blocks,
-            room,
-            waiting_bytes: self.bytes(),
-            levels,
-            observed_time,
-            time_since_block,
-            ceiling: self.ceiling(),
-            floor,
-            minimum,
-        }
+        Forecast { blocks, room, levels, observed_time, time_since_block, ceiling: self.ceiling(), floor, minimum }
     }
 
     /// The best chunks, until they overfill this many blocks. A chunk that is larger than a block takes only one.
-    fn queued_levels(&self, room: usize, blocks: u32) -> Vec<Level> {
-        let mut levels = Vec::new();
+    fn best_chunks(&self, room: usize, blocks: u32) -> Vec<Competitor> {
+        let mut best = Vec::new();
         let mut bytes = 0;
 
         for chunk in &self.chunks {
-            let queued = u64::from(chunk.size).min(room as u64);
-            levels.push(Level { rate: chunk.rate(), queued, arrived: 0 });
+            let size = u64::from(chunk.size).min(room as u64);
+            best.push(Competitor { rate: chunk.rate(), size, interval: None });
 
-            bytes += queued;
+            bytes += size;
             if bytes > u64::from(blocks) * room as u64 {
                 break;
             }
         }
-        levels
+        best
     }
 
     /// The inflow since it first filled half a block: the quiet blocks before a rush say nothing about it. One sender's
     /// large transaction is not a trend either, so it counts as at most a quarter of a block.
-    fn busy_intervals(&self, room: usize) -> Vec<Vec<Level>> {
-        let level = |it: Arrived| Level { rate: it.rate, queued: 0, arrived: it.size.min(room / 4) as u64 };
-        let mut intervals: Vec<Vec<Level>> = self.inflow.intervals().map(|all| all.map(level).collect()).collect();
+    fn busy_intervals(&self, room: usize) -> Vec<Vec<Arrived>> {
+        let capped = |arrived: Arrived| Arrived { size: arrived.size.min(room / 4), ..arrived };
+        let mut intervals: Vec<Vec<Arrived>> = self.inflow.intervals().map(|all| all.map(capped).collect()).collect();
 
-        let first_busy = intervals.iter().position(|levels| 2 * arrived_bytes(levels) >= room as u64).unwrap_or(0);
+        let first_busy = intervals.iter().position(|interval| 2 * bytes_of(interval) >= room as u64).unwrap_or(0);
         intervals.split_off(first_busy)
     }
 
@@ -191,8 +184,41 @@ impl Mempool {
     }
 }
 
-fn arrived_bytes(levels: &[Level]) -> u64 {
-    levels.iter().map(|level| level.arrived).sum()
+/// Adds up the queue and the inflow, from the highest rate down.
+fn levels_of(queue: Vec<Competitor>, intervals: &[Vec<Arrived>]) -> Vec<Level> {
+    let mut competitors = queue;
+    for (index, interval) in intervals.iter().enumerate() {
+        let competitor = |it: &Arrived| Competitor { rate: it.rate, size: it.size as u64, interval: Some(index) };
+        competitors.extend(interval.iter().map(competitor));
+    }
+    competitors.sort_by_key(|competitor| Reverse(competitor.rate));
+
+    let mut levels = Vec::new();
+    let mut queued = 0;
+    let mut arrived = vec![0; intervals.len()];
+    let mut variance = 0;
+    for Competitor { rate, size, interval } in competitors {
+        match interval {
+            Some(index) => arrived[index] += size,
+            None => queued += size,
+        }
+
+        // More transactions may arrive more evenly, but a lower rate is never safer.
+        variance = variance_of(&arrived).max(variance);
+        levels.push(Level { rate, queued, arrived: arrived.iter().sum(), variance });
+    }
+    levels
+}
+
+/// `values` is not empty.
+fn variance_of(values: &[u64]) -> u64 {
+    let count = values.len() as u64;
+    let mean = values.iter().sum::<u64>() / count;
+    values.iter().map(|value| value.abs_diff(mean).saturating_pow(2) / count).sum()
+}
+
+fn bytes_of(interval: &[Arrived]) -> u64 {
+    interval.iter().map(|arrived| arrived.size as u64).sum()
 }
 
 /// How much of the current interval is over, without a clock: its arrivals as a share of those of an average interval.

@@ -10,7 +10,7 @@ use tally_primitives::units::FeeRate;
 use crate::mempool::pool::Entry;
 
 /// The intervals between blocks that are kept. The last one is not over yet.
-const INTERVALS: usize = 6;
+const INTERVALS: usize = 12;
 
 /// An interval keeps this many arrivals, those that pay most. They fill more than a block of the largest size.
 const MAX_ARRIVALS: usize = 8_000;

@@ -20,7 +20,7 @@ impl Market {
     /// A node that has seen some empty blocks.
     fn new() -> Market {
         let mut bench = Bench::new(RelayPolicy::default());
-        let funding = split(&params(), &allocations(&params())[0], 60, 10_000);
+        let funding = split(&params(), &allocations(&params())[0], 240, 10_000);
         bench.pool.set_block_cap(Some(CAP));
 
         let mut market = Market { bench, coins: outputs_of(&funding) };
@@ -76,8 +76,24 @@ fn a_queue_without_inflow_will_drain() {
     market.send(15, 10);
     assert_eq!([1, 2, 6].map(|blocks| market.advice(blocks)), [Some(40_100), Some(40_100), Some(10_100)]);
 
-    market.mine_empty(6);
+    market.mine_empty(12);
     assert_eq!([1, 2, 6].map(|blocks| market.advice(blocks)), [Some(40_100), Some(10_100), None]);
+}
+
+#[test]
+fn full_blocks_count_while_the_queue_is_empty() {
+    let mut market = Market::new();
+    let mut advice_after_block_of = |count| {
+        let payments = market.send(count, 30);
+        market.mine(payments);
+        market.advice(6)
+    };
+
+    let while_full = Vec::from_iter((0..14).map(|_| advice_after_block_of(10)));
+    assert_eq!(while_full[2..], [Some(30_100); 12]);
+
+    let with_room = Vec::from_iter((0..12).map(|_| advice_after_block_of(8)));
+    assert_eq!(with_room[11], Some(1_000));
 }
 
 #[test]

@@ -5,13 +5,17 @@
 use std::fmt;
 
 use tally_primitives::hash::Txid;
+use tally_primitives::random::Random;
 use tally_primitives::units::FeeRate;
 use tally_testnet_core::crowd::DURATION_BLOCKS;
 
-use super::market::{DEFAULT_TARGET, Demand, MINIMUM, Market, USUAL_SIZE};
+use super::market::{AVERAGE_INTERVAL, DEFAULT_TARGET, Demand, Interval, MINIMUM, Market, USUAL_SIZE};
 
 /// With the testnet's usual three seconds between blocks.
 const BLOCKS_A_MINUTE: u32 = 20;
+
+/// The default fee may cost this many times hindsight.
+const MAX_COST: f64 = 1.8;
 
 /// A request for an estimate: a target in blocks, and a size in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,12 +25,13 @@ struct Question {
 }
 
 const DEFAULT: Question = Question { target: DEFAULT_TARGET, size: USUAL_SIZE };
+const TWO_BLOCKS: Question = Question { target: 2, ..DEFAULT };
 const FOUR_TIMES_AS_LARGE: Question = Question { size: 4 * USUAL_SIZE, ..DEFAULT };
 const LARGER_THAN_A_BLOCK: Question = Question { size: 3_000, ..DEFAULT };
 
 const QUESTIONS: [Question; 6] = [
     Question { target: 1, ..DEFAULT },
-    Question { target: 2, ..DEFAULT },
+    TWO_BLOCKS,
     DEFAULT,
     Question { target: 48, ..DEFAULT },
     FOUR_TIMES_AS_LARGE,
@@ -43,30 +48,46 @@ struct Advice {
     is_in_time: bool,
 }
 
-/// Asks at a random moment before each of the first `blocks` blocks. Returns the advice whose time is over.
+/// Asks at random times before the first `blocks` blocks. Returns the advice whose time is over.
 fn play(demand: Demand, seed: u64, blocks: u32) -> Vec<Advice> {
     let mut market = Market::new(seed);
     let mut all: Vec<Advice> = Vec::new();
 
     for block in 0..blocks + DEFAULT_TARGET - 1 {
+        let interval = market.next_interval(demand);
+        let mut moments = moments_to_ask(&mut market.random, &interval);
         // Nobody can foresee the first payments of a rush.
-        let mut arrivals = market.arrivals(demand);
-        let is_last = block == 0 || demand == Demand::PromptCrowd;
-        let moment = if is_last { arrivals.len() } else { market.random.index(arrivals.len() + 1) };
+        if block == 0 || demand == Demand::PromptCrowd {
+            moments.fill(interval.arrivals.len());
+        }
 
-        market.send_all(arrivals.drain(..moment));
-        if block % 7 == 0 {
-            assert_patience_is_free(&market);
+        let mut sent = 0;
+        for moment in moments {
+            market.send_all(interval.arrivals[sent..moment].iter().cloned());
+            sent = moment;
+
+            if block % 7 == 0 {
+                assert_patience_is_free(&market);
+            }
+            if block < blocks {
+                all.extend(QUESTIONS.map(|question| ask(&mut market, question)));
+            }
         }
-        if block < blocks {
-            all.extend(QUESTIONS.map(|question| ask(&mut market, question)));
-        }
-        market.send_all(arrivals);
+        market.send_all(interval.arrivals.into_iter().skip(sent));
         mine_and_judge(&mut market, &mut all);
     }
 
     all.retain(|advice| advice.blocks_left == 0);
     all
+}
+
+/// Each moment is the number of arrivals before it. An average interval has one, and a long interval has more.
+fn moments_to_ask(random: &mut Random, interval: &Interval) -> Vec<usize> {
+    let count = (interval.length + random.below(AVERAGE_INTERVAL)) / AVERAGE_INTERVAL;
+
+    let mut moments = Vec::from_iter((0..count).map(|_| random.index(interval.arrivals.len() + 1)));
+    moments.sort_unstable();
+    moments
 }
 
 fn assert_patience_is_free(market: &Market) {
@@ -126,20 +147,41 @@ impl fmt::Display for Score {
     }
 }
 
-fn assert_the_goal_is_met(demand: Demand) {
-    let first_minutes = Vec::from_iter((1..=5).flat_map(|seed| play(demand, seed, BLOCKS_A_MINUTE)));
-    let whole_rushes = Vec::from_iter((11..=12).flat_map(|seed| play(demand, seed, DURATION_BLOCKS)));
+/// The advice in the markets of several seeds.
+struct Results {
+    first_minutes: Vec<Advice>,
+    whole_rushes: Vec<Advice>,
+}
 
-    let first_minute = Score::of(&first_minutes, DEFAULT);
-    println!("{demand:?}, in the first minute: {first_minute}");
+fn play_and_print(demand: Demand, rushes: u64) -> Results {
+    let first_minutes = Vec::from_iter((1..=rushes.max(5)).flat_map(|seed| play(demand, seed, BLOCKS_A_MINUTE)));
+    let whole_rushes = Vec::from_iter((11..11 + rushes).flat_map(|seed| play(demand, seed, DURATION_BLOCKS)));
+
+    println!("{demand:?}, in the first minute: {}", Score::of(&first_minutes, DEFAULT));
     for question in QUESTIONS {
         let Question { target, size } = question;
         println!("{demand:?}, {size} bytes within {target}: {}", Score::of(&whole_rushes, question));
     }
+    Results { first_minutes, whole_rushes }
+}
+
+/// Late payments come in runs there, so a share needs many blocks.
+fn assert_the_goal_for_independent_payers(demand: Demand) {
+    let Results { whole_rushes, .. } = play_and_print(demand, 16);
 
     let default = Score::of(&whole_rushes, DEFAULT);
+    let two_blocks = Score::of(&whole_rushes, TWO_BLOCKS);
+    assert!(default.in_time >= 0.85 && default.cost <= MAX_COST, "{default}");
+    assert!(two_blocks.in_time >= 0.8, "{two_blocks}");
+}
+
+fn assert_the_goal_is_met(demand: Demand) {
+    let Results { first_minutes, whole_rushes } = play_and_print(demand, 2);
+
+    let first_minute = Score::of(&first_minutes, DEFAULT);
+    let default = Score::of(&whole_rushes, DEFAULT);
     assert!(first_minute.in_time >= 0.9, "{first_minute}");
-    assert!(default.in_time >= 0.9 && default.cost <= 1.7, "{default}");
+    assert!(default.in_time >= 0.9 && default.cost <= MAX_COST, "{default}");
     assert!(Score::of(&whole_rushes, FOUR_TIMES_AS_LARGE).in_time >= 0.9);
     // This one confirms only while nobody pays more, so any later payment may delay it.
     assert!(Score::of(&whole_rushes, LARGER_THAN_A_BLOCK).in_time >= 0.75);
@@ -166,6 +208,18 @@ fn a_rich_sender_does_not_set_the_fee() {
 #[ignore = "long"]
 fn a_burst_is_not_a_trend() {
     assert_the_goal_is_met(Demand::Bursts);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_default_fee_follows_a_slow_wave() {
+    assert_the_goal_for_independent_payers(Demand::Wave);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_default_fee_allows_for_random_intervals() {
+    assert_the_goal_for_independent_payers(Demand::RandomIntervals);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
+use std::f64::consts::TAU;
 use std::sync::Arc;
 
 use tally_node_core::mempool::{Mempool, RelayPolicy};
@@ -23,7 +24,20 @@ pub const DEFAULT_TARGET: u32 = 6;
 /// One input, one recipient and change.
 pub const USUAL_SIZE: usize = 260;
 
-const QUIET_BLOCKS: u32 = 6;
+/// After these, the transactions that have made the coins no longer count as inflow.
+const QUIET_BLOCKS: u32 = 12;
+
+/// Times are in thousandths of the average interval between two blocks.
+pub const AVERAGE_INTERVAL: u64 = 1_000;
+
+/// A block holds nine payments. The test of the advice makes half a payment for each block itself.
+const PAYMENTS_PER_BLOCK: f64 = 9.0;
+const ADVISED_PER_BLOCK: f64 = 0.5;
+
+/// The demand of independent payers, as a share of what blocks hold.
+const AVERAGE_LOAD: f64 = 0.95;
+const WAVE_LOAD: f64 = 0.45;
+const WAVE_BLOCKS: f64 = 100.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
@@ -35,6 +49,17 @@ pub enum Demand {
     RichSender,
     /// Up to four payments for each block, and in every tenth block ten at 100 notches a byte.
     Bursts,
+    /// Independent payers, whose demand slowly rises above what blocks hold, and falls again.
+    Wave,
+    /// Independent payers with a steady demand. Blocks come at random, as with proof of work.
+    RandomIntervals,
+}
+
+/// The time until the next block.
+pub struct Interval {
+    pub length: u64,
+    /// In a random order. They are not sent yet.
+    pub arrivals: Vec<Transaction>,
 }
 
 pub struct Market {
@@ -60,7 +85,7 @@ impl Market {
         let budget = Output { value: Amount::from_tally(crowd::BUDGET_TALLY).unwrap(), lock: crowd.lock() };
         let funding = testing::spend(&params, &rich_key(), &coins[..1], vec![budget]);
         let split = crowd.split(CrowdCoin { outpoint: funding.outpoint(0), value: budget.value });
-        let for_others = testing::split(&params, &coins[1], 200, 100_000);
+        let for_others = testing::split(&params, &coins[1], 600, 100_000);
 
         let random = Random::new(!seed);
         let mut market = Market { chain, mempool, crowd, random, crowd_coins: Vec::new(), coins: VecDeque::new() };
@@ -105,25 +130,61 @@ impl Market {
         self.mempool.entries().filter(|entry| entry.transaction.memo == CROWD_MEMO).count()
     }
 
-    /// The payments that come before the next block, in a random order. They are not sent yet.
-    pub fn arrivals(&mut self, demand: Demand) -> Vec<Transaction> {
+    pub fn next_interval(&mut self, demand: Demand) -> Interval {
         let height = self.chain.chain.tip().height;
-        let rates = match (demand, (height.get() - QUIET_BLOCKS - 1) % 10) {
-            (Demand::RichSender, 5) => vec![1_000; 6],
-            (Demand::Bursts, 0) => vec![100; 10],
-            (Demand::Bursts, _) => (0..self.random.between(0, 4)).map(|_| self.random.between(2, 50)).collect(),
+        let block = height.get() - QUIET_BLOCKS - 1;
+        let length = match demand {
+            Demand::RandomIntervals => self.random.exponential(AVERAGE_INTERVAL),
+            _ => AVERAGE_INTERVAL,
+        };
+
+        let per_byte = FeeRate::from_notches_per_byte;
+        let rates = match (demand, block % 10) {
+            (Demand::RichSender, 5) => vec![per_byte(1_000); 6],
+            (Demand::Bursts, 0) => vec![per_byte(100); 10],
+            (Demand::Bursts, _) => {
+                (0..self.random.between(0, 4)).map(|_| per_byte(self.random.between(2, 50))).collect()
+            }
+            (Demand::Wave, _) => {
+                let load = AVERAGE_LOAD - WAVE_LOAD * (TAU * f64::from(block) / WAVE_BLOCKS).cos();
+                self.independent_rates(load, length)
+            }
+            (Demand::RandomIntervals, _) => self.independent_rates(AVERAGE_LOAD, length),
             _ => Vec::new(),
         };
 
-        let mut payments = match demand {
-            Demand::Bursts => Vec::new(),
+        let mut arrivals = match demand {
+            Demand::Bursts | Demand::Wave | Demand::RandomIntervals => Vec::new(),
             _ => self.crowd.pay(height, self.crowd_coins.clone(), self.crowd_waiting()),
         };
         for rate in rates {
-            let payment = self.payment(FeeRate::from_notches_per_byte(rate));
-            payments.insert(self.random.index(payments.len() + 1), payment);
+            let payment = self.payment(rate);
+            arrivals.insert(self.random.index(arrivals.len() + 1), payment);
         }
-        payments
+        Interval { length, arrivals }
+    }
+
+    /// The fee rates of the payers who come within this time, as a Poisson process.
+    fn independent_rates(&mut self, load: f64, length: u64) -> Vec<FeeRate> {
+        let per_block = load * PAYMENTS_PER_BLOCK - ADVISED_PER_BLOCK;
+        let mean_pause = (AVERAGE_INTERVAL as f64 / per_block).round() as u64;
+
+        let mut rates = Vec::new();
+        let mut time = self.random.exponential(mean_pause);
+        while time < length {
+            rates.push(self.log_normal_rate());
+            time += self.random.exponential(mean_pause);
+        }
+        rates
+    }
+
+    /// Half of these rates are above 15 notches a byte, and one in ten is above 42.
+    fn log_normal_rate(&mut self) -> FeeRate {
+        let normal = (0..12).map(|_| self.random.fraction()).sum::<f64>() - 6.0;
+        let per_byte = (15.0 * (0.8 * normal).exp()).clamp(1.0, 400.0);
+
+        // At whole tenths, the fee of a usual payment needs no rounding.
+        FeeRate::from_notches_per_kilobyte(100 * (10.0 * per_byte).round() as u64)
     }
 
     pub fn mine(&mut self) -> Block {

@@ -10,7 +10,7 @@ use tally_testnet_core::crowd;
 use self::market::{Demand, MINIMUM, Market};
 
 fn let_the_crowd_pay(market: &mut Market) {
-    let payments = market.arrivals(Demand::Crowd);
+    let payments = market.next_interval(Demand::Crowd).arrivals;
     market.send_all(payments);
 }
 
@@ -44,5 +44,5 @@ fn the_crowd_pays_only_for_new_blocks() {
     market.mine();
     let_the_crowd_pay(&mut market);
 
-    assert_eq!(market.arrivals(Demand::Crowd), []);
+    assert_eq!(market.next_interval(Demand::Crowd).arrivals, []);
 }
