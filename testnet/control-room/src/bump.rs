@@ -1,16 +1,21 @@
 //! "Pay more": the payer's wallet raises the fee of an unconfirmed transaction (RBF).
 //!
-//! In a terminal, `wallet bump` shows what it would do, and asks. Here nobody can answer, so the room first refuses
-//! what the payer would not want.
+//! In a terminal, `wallet bump` shows what it would do, and asks. Here nobody can answer, so the wallet must
+//! refuse if another transaction would disappear. Only the wallet can tell: it knows the payments that the node lacks,
+//! and its lock keeps out new ones.
 
 use std::sync::Mutex;
 
+use serde::Deserialize;
+use serde_json::json;
 use tally_net::files::Error;
 use tally_net::network::{Wallet, people};
 use tally_net::nodes::client;
 use tally_net::testnet::Testnet;
 use tally_primitives::hash::Txid;
+use tally_primitives::human::ShortId;
 use tally_primitives::sync::lock;
+use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Payment};
 use tally_testnet_core::refusal::Refusal;
@@ -19,6 +24,13 @@ use tally_testnet_core::topology::home;
 /// The wallet's exit codes for "not enough funds" and "no node reachable".
 const NOT_ENOUGH: u8 = 3;
 const NO_NODE: u8 = 5;
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum WalletAnswer {
+    Sent(Payment),
+    Refused { raise_instead: Txid, amount: Option<Amount> },
+}
 
 #[derive(Default)]
 pub struct Bumper {
@@ -45,8 +57,9 @@ impl Bumper {
             }
 
             let wallet = Wallet::of(&net.programs.wallet, &net.layout, &payer.name).by_way_of(&nodes, index);
-            return match wallet.ask::<Payment>(&["bump", "--yes", "--json", &txid.to_string()]) {
-                Ok(sent) => Ok(Answer::Paid(Payment { obstacles: net.obstacles(), ..sent })),
+            return match wallet.ask(&["bump", "--keep-descendants", "--yes", "--json", &txid.to_string()]) {
+                Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.obstacles(), ..sent })),
+                Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
                 Err(error) if error.exit_code() == NOT_ENOUGH => {
                     Err(Refusal::plain("refusal.bump-money").with_code(NOT_ENOUGH).into())
                 }
@@ -58,13 +71,22 @@ impl Bumper {
     }
 }
 
-/// Why this transaction must not be replaced. Fails if the node does not answer.
+/// Names the later payment by its amount too, which is what the page shows first.
+fn refuse_parent(descendant: Txid, amount: Option<Amount>) -> Refusal {
+    let id = ShortId::TYPED.of(&descendant);
+    let payment = match amount {
+        Some(amount) => format!("{} TALLY, {id}", amount.short()),
+        None => id,
+    };
+    Refusal::new("refusal.bump-parent", json!({ "payment": payment })).with_hint("hint.bump-child").with_code(1)
+}
+
+/// Why this transaction cannot be replaced. Fails if the node does not answer.
 fn find_refusal(client: &Client, txid: &Txid) -> Result<Option<Refusal>, ClientError> {
     let is_confirmed = || client.transaction(txid).is_ok_and(|info| info.place.is_some());
 
     let refusal = match client.mempool_entry(txid) {
-        Ok(entry) if entry.spentby.is_empty() => return Ok(None),
-        Ok(_) => Refusal::plain("refusal.bump-parent").with_hint("hint.bump-child"),
+        Ok(_) => return Ok(None),
         Err(ClientError::Rpc(_)) if is_confirmed() => Refusal::plain("refusal.bump-confirmed"),
         Err(ClientError::Rpc(_)) => Refusal::plain("refusal.bump-gone"),
         Err(error) => return Err(error),

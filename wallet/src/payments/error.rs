@@ -128,6 +128,8 @@ pub enum WaitingError {
         list_txids(payments)
     )]
     Replaces { payments: Vec<Txid> },
+    #[error("{descendant} would disappear together with {txid}: raise the fee of that transaction instead")]
+    HasDescendant { txid: Txid, descendant: Txid },
     #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
     NothingForUs { txid: Txid },
     #[error("the output of {txid} is already spent by {by}")]

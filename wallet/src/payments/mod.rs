@@ -26,6 +26,7 @@
 //! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
 //! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
 //! | [`replacement`] | plans the transaction that replaces it (RBF) |
+//! | [`removal`] | the later payments that a replacement removes, and a way to pay more that removes none |
 
 mod chain_data;
 mod coins;
@@ -38,6 +39,7 @@ mod notes;
 pub mod partial;
 pub mod payment_request;
 pub mod pricing;
+pub mod removal;
 pub mod replacement;
 mod sync;
 mod synced_state;

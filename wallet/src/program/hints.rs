@@ -16,6 +16,7 @@ use crate::keys::KeysError;
 use crate::orders::{OrderError, Status};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::PaymentError;
+use crate::payments::removal::Remedy;
 use crate::payments::selection::SelectionError;
 use crate::payments::{NextStep, WaitingError, WalletError};
 use crate::policies::PolicyUseError;
@@ -89,6 +90,13 @@ impl ProgramError {
                 format!("sign and broadcast it, and then wait with {}", quoted(RetryAndWait(*order)))
             }
             ProgramError::EndedUnpaid { .. } => "a payment after all needs a new order".to_owned(),
+            ProgramError::NoFreeOutput { instead: Some(remedy), .. } => {
+                let command = match *remedy {
+                    Remedy::Bump(txid) => AdvisedCommand::Bump(ShownTxid::Whole(txid)),
+                    Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Whole(txid)),
+                };
+                format!("to pay more, run {}", quoted(command))
+            }
             _ => return None,
         };
         Some(Hint::new(text))
@@ -329,12 +337,9 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
 fn for_waiting(error: &WaitingError) -> Option<Hint> {
     let text = match error {
         WaitingError::NotOurs { .. } => "if it pays this wallet, `wallet speed-up` can speed it up (CPFP)",
-        WaitingError::NothingForUs { .. } => "if this wallet made the transaction, `wallet bump` can replace it (RBF)",
-        WaitingError::SpentByUnsent { .. } => "`wallet bump` the parent, or `wallet cancel` the child and try again",
         WaitingError::Ended { .. } | WaitingError::NotSendable { .. } => {
             "`wallet orders` shows the status of its order, and what it needs"
         }
-        WaitingError::SpentBy { .. } => "bump or speed up that one",
         WaitingError::FastEnough { .. } | WaitingError::TooLow { .. } => {
             return Some(Hint::new("name a higher rate with --fee-rate").needing(&["fee-rate"]));
         }

@@ -66,6 +66,7 @@ use crate::orders::{OrderError, OrderId, OrderRef, Status};
 use crate::payments::partial::PartialError;
 use crate::payments::payment_request::UriError;
 use crate::payments::plan::PaymentError;
+use crate::payments::removal::Remedy;
 use crate::payments::{WaitingError, WalletError};
 use crate::policies::PolicyUseError;
 use crate::sources::NodesError;
@@ -285,6 +286,9 @@ pub enum ProgramError {
     EndedUnpaid { order: OrderId, status: Status },
     #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
     OutcomeLost { order: OrderId },
+    /// `speed-up` has no coin for its child.
+    #[error("{source}")]
+    NoFreeOutput { source: WaitingError, instead: Option<Remedy> },
     /// The command line is wrong in a way that its parser does not see.
     #[error("{problem}")]
     Usage { problem: String },

@@ -1,6 +1,5 @@
 //! Tells somebody whose payment waits that the fee is the reason, and how to pay more.
 
-use std::iter;
 use std::time::{Duration, Instant};
 
 use tally_primitives::hash::Txid;
@@ -8,11 +7,12 @@ use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
 
-use super::advice::ShownTxid;
+use super::advice::{AdvisedCommand, ShownTxid};
 use super::event_printer::held_back_text;
 use super::{Context, Notices};
-use crate::payments::SyncedState;
 use crate::payments::pricing::PricedPayment;
+use crate::payments::removal::Remedy;
+use crate::payments::{OnlineWallet, SyncedState};
 use crate::sources::Nodes;
 
 /// A large mempool takes a node some milliseconds to describe.
@@ -37,38 +37,36 @@ impl FeeAdvice {
     }
 
     /// Call this after each look that finds the transaction unconfirmed. `ask` calls [`find_outbid`] with a node.
-    /// `remedy` is the command that raises its fee, if the user has a wallet for that.
-    pub(super) fn check(&mut self, txid: Txid, remedy: Option<&str>, ask: impl FnOnce() -> Option<Outbid>) {
+    /// Returns whether it has printed an explanation.
+    pub(super) fn check(&mut self, txid: Txid, ask: impl FnOnce() -> Option<Outbid>) -> bool {
         if self.explained == Some(txid) || self.asked_at.is_some_and(|last| last.elapsed() < ASK_EVERY) {
-            return;
+            return false;
         }
         self.asked_at = Some(Instant::now());
 
-        if let Some(outbid) = ask() {
-            self.explain(txid, &outbid.to_string(), remedy);
-        }
+        let Some(outbid) = ask() else { return false };
+        self.explain(txid, &outbid.to_string());
+        true
     }
 
     /// The same in light mode, which knows only the height of the tip.
-    pub(super) fn check_without_mempool(&mut self, txid: Txid, remedy: &str, tip: Height) {
+    pub(super) fn check_without_mempool(&mut self, txid: Txid, tip: Height) -> bool {
         self.first_seen.take_if(|(first, _)| *first != txid);
         let (_, since) = *self.first_seen.get_or_insert((txid, tip));
-
-        if self.explained != Some(txid) && tip >= since.saturating_add(BLOCKS_MISSED) {
-            let reason = format!(
-                "Waiting: {BLOCKS_MISSED} blocks have left it out, perhaps for its fee. Light mode has no estimate."
-            );
-            self.explain(txid, &reason, Some(remedy));
+        if self.explained == Some(txid) || tip < since.saturating_add(BLOCKS_MISSED) {
+            return false;
         }
+
+        let reason = format!(
+            "Waiting: {BLOCKS_MISSED} blocks have left it out, perhaps for its fee. Light mode has no estimate."
+        );
+        self.explain(txid, &reason);
+        true
     }
 
-    fn explain(&mut self, txid: Txid, reason: &str, remedy: Option<&str>) {
+    fn explain(&mut self, txid: Txid, reason: &str) {
         self.explained = Some(txid);
         self.notices.say(reason);
-
-        if let Some(remedy) = remedy {
-            self.notices.say(how_to_pay_more(remedy));
-        }
     }
 }
 
@@ -85,16 +83,18 @@ pub(super) fn how_to_pay_more(remedy: &str) -> String {
     format!("To pay more: `{remedy}`")
 }
 
-/// What to `bump` to speed up a transaction of the wallet. Its own replacement would drop later payments that spend its
-/// change. So this is the last of those, whose fee pays for its ancestors too.
-pub(super) fn transaction_to_bump(synced: &SyncedState, txid: Txid) -> ShownTxid {
-    let child_of = |parent: &Txid| {
-        let mut sent = synced.book().attempts().map(|attempt| attempt.txid).filter(|txid| synced.view().has(txid));
-        sent.find(|child| synced.book().graph().inputs(child).any(|coin| coin.txid == *parent))
-    };
+/// The command that pays more for a transaction, and removes no payment. `None` also if the node does not answer.
+pub(super) fn find_remedy(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Option<AdvisedCommand> {
+    let remedy = Remedy::find(online, synced, txid).ok()??;
+    Some(command_for(remedy, online.nodes.light_client().is_none()))
+}
 
-    let last = iter::successors(Some(txid), child_of).last().unwrap_or(txid);
-    ShownTxid::Short(last)
+fn command_for(remedy: Remedy, has_estimate: bool) -> AdvisedCommand {
+    match remedy {
+        Remedy::Bump(txid) if has_estimate => AdvisedCommand::Bump(ShownTxid::Short(txid)),
+        Remedy::Bump(txid) => AdvisedCommand::BumpWithRate(ShownTxid::Short(txid)),
+        Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Short(txid)),
+    }
 }
 
 /// Warns before a payment is signed.

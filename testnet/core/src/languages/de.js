@@ -1218,7 +1218,7 @@ export const de = {
     "hint.see-file": "siehe {log}",
     "hint.let-mine": "einem Knoten Hashrate geben und die Miner arbeiten lassen",
     "hint.pay-miner": "gib ihm mehr mit `testnet pay {amount} --to miner`",
-    "hint.bump-child": "zahle mehr für die spätere, das beschleunigt beide",
+    "hint.bump-child": "zahle mehr für die spätere ({payment}), das beschleunigt beide",
     "hint.pay-less": "auf einen Block warten oder weniger zahlen",
     "hint.wait": "das Ende abwarten oder abbrechen",
     "hint.person": "`testnet person NAME` fügt jemanden hinzu",

@@ -1218,7 +1218,7 @@ export const en = {
     "hint.see-file": "see {log}",
     "hint.let-mine": "give a node some hash rate, and let the miners work",
     "hint.pay-miner": "give it more with `testnet pay {amount} --to miner`",
-    "hint.bump-child": "pay more for the later one, which speeds up both",
+    "hint.bump-child": "pay more for the later one ({payment}), which speeds up both",
     "hint.pay-less": "wait for a block, or pay less",
     "hint.wait": "wait until it is over, or stop it",
     "hint.person": "`testnet person NAME` adds somebody",

@@ -217,7 +217,10 @@ impl<'a> Wallet<'a> {
         let output = child.wait_with_output().map_err(self.program.start_error())?;
         // A payment without an answer is no failure: somebody would pay again.
         let is_under_way = || serde_json::from_slice(&output.stdout).is_ok_and(|sent: Payment| sent.may_be_sent());
-        match output.status.success() || is_under_way() {
+        // The caller explains this refusal of `bump` in the user's language.
+        let names_descendant =
+            || serde_json::from_slice(&output.stdout).is_ok_and(|answer: Value| answer["raise_instead"].is_string());
+        match output.status.success() || is_under_way() || names_descendant() {
             true => Ok(output.stdout),
             false => Err(Error::said(&output.stderr, output.status.code())),
         }

@@ -63,7 +63,7 @@ pub const MOVING_MONEY: &[(&str, &[Group])] = &[
     ),
     ("send", &[SEND, PAYING, WAITING]),
     ("retry", &[&[("--anyway", OnceIn(8))], PAYING, WAITING]),
-    ("bump", &[&[("--from-payment", OnceIn(3))], PAYING]),
+    ("bump", &[&[("--from-payment", OnceIn(3)), ("--keep-descendants", OnceIn(8))], PAYING]),
     ("cancel", &[PAYING]),
     ("speed-up", &[PAYING]),
     ("abandon", &[&[("--yes", Typed)]]),

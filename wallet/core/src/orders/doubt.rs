@@ -88,6 +88,15 @@ impl Review<'_> {
         order.doubt.is_wait_interrupted && !order.is_cancelled && !self.status(order).is_setback()
     }
 
+    /// The orders whose payments are ancestors of this transaction in the mempool. Its fee counts for them too.
+    pub fn pending_ancestors(&self, txid: Txid) -> Vec<&Order> {
+        let mut ancestors = self.book.graph.lineage(&[txid], &|txid| self.view.is_confirmed(txid));
+        ancestors.retain(|ancestor| *ancestor != txid);
+
+        let is_ancestor = |attempt: &Attempt| ancestors.contains(&attempt.txid);
+        self.book.orders.iter().filter(|order| self.paying_attempt(order).is_some_and(is_ancestor)).collect()
+    }
+
     /// The waiting orders that are blocked once a node has this transaction.
     pub fn dropped_by(&self, txid: Txid) -> Vec<&Order> {
         let view = self.view_with(txid);

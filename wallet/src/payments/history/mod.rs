@@ -21,7 +21,8 @@ use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
 pub use details::{label_of, memo_of, needs_details, read_details, recipients_of};
-pub(super) use entries::{Payees, list_entries, notes_of_ended, payees_of};
+pub use entries::payees_of;
+pub(super) use entries::{Payees, list_entries, notes_of_ended};
 pub use rewards::find_rewards;
 
 /// The confirmed transaction that has settled a finished order.

@@ -15,8 +15,8 @@ use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
-use crate::program::advice::{AdvisedCommand, for_wallet};
-use crate::program::outbid::{FeeAdvice, find_outbid, transaction_to_bump};
+use crate::program::advice::for_wallet;
+use crate::program::outbid::{FeeAdvice, find_outbid, find_remedy, how_to_pay_more};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
@@ -115,16 +115,12 @@ fn follow(
         let progress = look(context, online, synced, order, txid)?;
 
         if let Progress::Unconfirmed(txid) = progress {
-            let to_bump = transaction_to_bump(synced, txid);
-            match online.nodes.light_client().and_then(|client| client.height()) {
-                Some(tip) => {
-                    let remedy = AdvisedCommand::BumpWithRate(to_bump).line(&context.command());
-                    advice.check_without_mempool(txid, &remedy, tip);
-                }
-                None => {
-                    let remedy = AdvisedCommand::Bump(to_bump).line(&context.command());
-                    advice.check(txid, Some(&remedy), || online.nodes.ask(|node| find_outbid(node, txid)).ok()?);
-                }
+            let has_explained = match online.nodes.light_client().and_then(|client| client.height()) {
+                Some(tip) => advice.check_without_mempool(txid, tip),
+                None => advice.check(txid, || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
+            };
+            if has_explained && let Some(remedy) = find_remedy(online, synced, txid) {
+                context.notices.say(how_to_pay_more(&remedy.line(&context.command())));
             }
         }
         Ok(progress)
@@ -244,7 +240,8 @@ fn lock_again(
     let is_lost = synced.book().order(order).is_ok_and(|order| {
         !order.payments().any(|attempt| attempt.is_expected() || synced.view().is_confirmed(&attempt.txid))
     });
-    (!is_lost).then(|| Box::new(Reported { wallet, synced, lock, order, notices: context.notices.clone() }))
+    (!is_lost)
+        .then(|| Box::new(Reported { wallet, synced, lock, orders: vec![order], notices: context.notices.clone() }))
 }
 
 fn extend(report: &mut Value, more: Value) {

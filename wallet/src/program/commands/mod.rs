@@ -74,13 +74,13 @@ pub struct Printed {
     pub(super) has_early_report: bool,
 }
 
-/// The order whose doubt ends once the result is printed.
+/// The orders whose doubts end once the result is printed.
 #[derive(Debug)]
 struct Reported {
     wallet: Wallet,
     synced: SyncedState,
     lock: FileLock,
-    order: OrderId,
+    orders: Vec<OrderId>,
     notices: Notices,
 }
 
@@ -117,10 +117,11 @@ impl Printed {
 
     /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
     pub fn note_printed(&mut self) {
-        if let Some(Reported { mut wallet, mut synced, lock, order, notices }) =
-            self.reported.take().map(|reported| *reported)
-            && let Err(error) = synced.record(&mut wallet, &lock, Event::ResultPrinted(order))
-        {
+        let Some(reported) = self.reported.take() else { return };
+        let Reported { mut wallet, mut synced, lock, orders, notices } = *reported;
+
+        let end_doubt = |order| synced.record(&mut wallet, &lock, Event::ResultPrinted(order));
+        if let Err(error) = orders.into_iter().try_for_each(end_doubt) {
             notices.warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"
             ));

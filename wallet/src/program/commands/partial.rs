@@ -31,6 +31,7 @@ use crate::orders::{Answer, Command};
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
+use crate::payments::removal::Removal;
 use crate::payments::{Funds, OnlineWallet, SyncOptions, WaitingError, Wallet, WalletError, list_txids};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
@@ -468,9 +469,12 @@ fn send_own(
         displaces.push(synced.import(&online.wallet, &old, Answer::Accepted)?);
     }
 
+    let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
+    let removal = Removal::find(online, &synced, &replaced, &coins)?;
+
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    warn_of_drops(context, &online.wallet, &synced, &outgoing, &replaced);
+    warn_of_drops(context, &synced, &removal, &replaced)?;
     synced.send_out(online, &lock, outgoing)?;
     Ok(replaced)
 }

@@ -14,13 +14,14 @@ use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
 use crate::files::replace::FileLock;
-use crate::ledger::{ChangeSet, Label, OwnedCoin, Record, saturating_sum};
+use crate::ledger::{ChangeSet, Label, OwnedCoin};
 use crate::orders::{CoinChoice, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
+use crate::payments::removal::{Payer, Removal, Removed};
 use crate::payments::replacement::Replaceable;
-use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError, list_txids};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
@@ -41,6 +42,8 @@ pub(super) struct Draft {
     pub summary: String,
     pub question: &'static str,
     pub replaces: Option<Txid>,
+    /// What disappears together with that transaction.
+    pub removal: Removal,
     pub label: Option<Label>,
     /// What is stored together with the attempt.
     pub notes: ChangeSet,
@@ -58,15 +61,28 @@ impl Draft {
             signer: None,
             missing: None,
             replaces: None,
+            removal: Removal::default(),
             label: None,
             notes: ChangeSet::default(),
         }
     }
 
-    /// Makes this the replacement of a payment, with the keys for its coins.
-    pub fn replacing(self, original: Replaceable) -> Draft {
+    /// Makes this the replacement of a payment, with the keys for its coins. The summary names what else it removes.
+    pub fn replacing(mut self, original: Replaceable, session: &mut Session<'_>) -> Result<Draft> {
         let Replaceable { payment, spendable, .. } = original;
-        Draft { signer: spendable.signer, missing: spendable.missing, replaces: Some(payment.txid), ..self }
+        let coins = self.payment.spent.iter().map(|coin| coin.outpoint).collect();
+        let removal = Removal::find(&mut session.online, &session.synced, &[payment.txid], &coins)?;
+
+        for txid in removal.payments() {
+            self.summary.push_str(&format!("\nThis also removes the payment {txid}."));
+        }
+        Ok(Draft {
+            signer: spendable.signer,
+            missing: spendable.missing,
+            replaces: Some(payment.txid),
+            removal,
+            ..self
+        })
     }
 }
 
@@ -123,8 +139,20 @@ impl<'a> Session<'a> {
     /// Signs a transaction and adds it to its order, both in memory. It stays unsigned if this wallet only watches,
     /// or if others must sign too.
     pub fn sign(&mut self, draft: Draft) -> Result<SignedPayment> {
-        let Draft { command, payment, choice, left, signer, missing, summary, question, replaces, label, notes } =
-            draft;
+        let Draft {
+            command,
+            payment,
+            choice,
+            left,
+            signer,
+            missing,
+            summary,
+            question,
+            replaces,
+            removal,
+            label,
+            notes,
+        } = draft;
         let account = &self.online.wallet.account;
         let genesis = self.online.wallet.params.genesis_hash();
 
@@ -142,7 +170,8 @@ impl<'a> Session<'a> {
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
-        let drops = warn_of_drops(self.context, &self.online.wallet, &self.synced, &outgoing, replaces.as_slice());
+        warn_of_drops(self.context, &self.synced, &removal, replaces.as_slice())?;
+        let drops = removal.payments();
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
@@ -210,48 +239,37 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Warns about payments to others that nodes drop together with the `replaced` ones, and returns them.
+/// Warns about each payment that a replacement removes. The book has the replacement already.
 pub(super) fn warn_of_drops(
     context: &Context,
-    wallet: &Wallet,
     synced: &SyncedState,
-    outgoing: &Outgoing,
+    removal: &Removal,
     replaced: &[Txid],
-) -> Vec<Txid> {
-    let Some(old) = replaced.first() else { return Vec::new() };
-    let review = synced.review();
-    let mut drops = Vec::new();
-    for order in review.dropped_by(outgoing.txid).into_iter().filter(|order| wallet.pays_others(order.terms())) {
-        let Some(txid) = review.subject(order).map(|attempt| attempt.txid) else { continue };
-        context.notices.warning(format_args!(
-            "your payment {txid} spends from {old} and disappears with it. {}",
-            advice_text(synced.advice(&review, order), &context.command())
-        ));
-        drops.push(txid);
-    }
+) -> Result<()> {
+    let old = list_txids(replaced);
 
-    // Other copies of the wallet keep the orders of their payments.
-    let snapshot = &synced.snapshot;
-    let mut family = replaced.to_vec();
-    while let Some(parent) = family.pop() {
-        let spenders =
-            snapshot.coins.iter().filter(|coin| coin.outpoint.txid == parent).filter_map(|coin| coin.spent_by);
-        for txid in spenders {
-            let pays_others =
-                |paid: &Record| paid.txid == txid && paid.spent > saturating_sum([paid.received, paid.fee]);
-            if synced.book().order_with(&txid).is_none()
-                && snapshot.waiting.iter().any(pays_others)
-                && !drops.contains(&txid)
-            {
-                context.notices.warning(format_args!(
-                    "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only that copy can retry it safely"
-                ));
-                drops.push(txid);
+    for Removed { txid, payer } in removal.transactions.iter().rev() {
+        context.notices.warning(match payer {
+            None => continue,
+            Some(Payer::Order(id)) => {
+                let order = synced.book().order(*id)?;
+                let next_step = match order.is_cancelled() {
+                    true => format!("That cancels order {id} again"),
+                    false => advice_text(synced.advice(&synced.review(), order), &context.command()),
+                };
+                format!("your payment {txid} spends from {old} and disappears with it. {next_step}")
             }
-            family.push(txid);
-        }
+            Some(Payer::OtherCopy) => format!(
+                "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only \
+                 that copy can retry it safely"
+            ),
+            Some(Payer::Stranger) => format!(
+                "somebody else's transaction {txid} spends from {old} and disappears with it. Only its sender can \
+                 make it again"
+            ),
+        });
     }
-    drops
+    Ok(())
 }
 
 /// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen
@@ -327,6 +345,9 @@ pub(super) struct Sent {
     /// Payments to others that disappear together with the replaced one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     drops: Vec<Txid>,
+    /// The orders of ancestors whose wait was interrupted. This result ends their doubt.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    sped_up: Vec<SpedUp>,
     /// The transaction, if it was not sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     hex: Option<String>,
@@ -353,6 +374,12 @@ pub(super) struct Sent {
     /// What the owner has not seen yet; empty after the question.
     #[serde(skip)]
     summary: String,
+}
+
+#[derive(Serialize)]
+struct SpedUp {
+    order: OrderId,
+    txid: Txid,
 }
 
 fn is_true(value: &bool) -> bool {
@@ -391,19 +418,31 @@ impl Sent {
         Printed { unconfirmed, ..self.print_and_end_doubt(session, order) }
     }
 
-    /// The result of a command that has replaced the transaction `old`, or has sped it up.
-    pub fn report_change_of(self, old: Txid, session: Session<'_>) -> Printed {
-        let synced = &session.synced;
-        let ends_doubt = |order: &&Order| self.signed && synced.review().higher_fee_ends_doubt(order);
-        let order = synced.book().order_with(&old).filter(ends_doubt).map(Order::id);
-        self.print_and_end_doubt(session, order)
+    /// The result of a `bump` or `speed-up` of the transaction `old`.
+    pub fn report_higher_fee(mut self, old: Txid, session: Session<'_>) -> Printed {
+        if self.hex.is_some() || self.is_unanswered() {
+            return self.print(session.context);
+        }
+
+        let review = session.synced.review();
+        let ends_doubt = |order: &&Order| review.higher_fee_ends_doubt(order);
+        let named = session.synced.book().order_with(&old).filter(ends_doubt).map(Order::id);
+
+        for order in review.pending_ancestors(self.txid).into_iter().filter(ends_doubt) {
+            if let Some(attempt) = review.paying_attempt(order).filter(|_| Some(order.id()) != named) {
+                self.sped_up.push(SpedUp { order: order.id(), txid: attempt.txid });
+            }
+        }
+        self.print_and_end_doubt(session, named)
     }
 
     fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
         let Session { context, online, synced, lock, consent } = session;
-        let order = order.filter(|_| self.doubt.is_none() && !consent.dry_run);
+        let orders: Vec<OrderId> = order.into_iter().chain(self.sped_up.iter().map(|parent| parent.order)).collect();
+        let ends_doubts = !orders.is_empty() && self.doubt.is_none() && !consent.dry_run;
+
         let notices = context.notices.clone();
-        let reported = order.map(|order| Box::new(Reported { wallet: online.wallet, synced, lock, order, notices }));
+        let reported = ends_doubts.then(|| Box::new(Reported { wallet: online.wallet, synced, lock, orders, notices }));
         Printed { reported, ..self.print(context) }
     }
 
@@ -441,7 +480,10 @@ impl Sent {
                     (None, true) => "Sent before, and not again,",
                     (None, false) => "Sent",
                 };
-                format!("{}\n{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
+                let sped_up =
+                    |SpedUp { order, txid }: &SpedUp| format!("Order {order} is sent as {txid}, and is sped up too.\n");
+                let ancestors: String = self.sped_up.iter().map(sped_up).collect();
+                format!("{}\n{ancestors}{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
             }
         }
     }

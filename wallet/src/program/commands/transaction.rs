@@ -22,11 +22,10 @@ use crate::orders::Status;
 use crate::payments::dates::Dates;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, history};
 use crate::policies::UnixTime;
-use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::flow::{Flow, Row, counted};
 use crate::program::ids::TypedTxid;
 use crate::program::options::pasted;
-use crate::program::outbid::{find_outbid, how_to_pay_more, transaction_to_bump};
+use crate::program::outbid::{find_outbid, find_remedy, how_to_pay_more};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, describe};
 
@@ -168,8 +167,8 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         inputs,
         outputs,
     };
-    let remedy = shown.remedy(&synced).map(|remedy| remedy.line(&context.command()));
-    Ok(Printed::new(context, &shown, shown.text(remedy)))
+    let remedy = shown.outbid.and_then(|_| find_remedy(&mut OnlineWallet { wallet, nodes }, &synced, txid));
+    Ok(Printed::new(context, &shown, shown.text(remedy.map(|remedy| remedy.line(&context.command())))))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -307,19 +306,6 @@ impl ShownTransaction {
         lines.extend(self.flow().lines());
         lines.push(format!("\nTransaction {}", self.txid));
         lines.join("\n")
-    }
-
-    /// How this wallet can pay more. A recipient who has added a child already must raise the fee of that child.
-    fn remedy(&self, synced: &SyncedState) -> Option<AdvisedCommand> {
-        if self.is_paid_by_us() {
-            return Some(AdvisedCommand::Bump(transaction_to_bump(synced, self.txid)));
-        }
-
-        let received = synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == self.txid);
-        Some(match received.map(|coin| coin.spent_by).min()? {
-            None => AdvisedCommand::SpeedUp(ShownTxid::Short(self.txid)),
-            Some(child) => AdvisedCommand::Bump(transaction_to_bump(synced, child)),
-        })
     }
 
     fn is_paid_by_us(&self) -> bool {

@@ -33,7 +33,7 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
         match fate {
             Ok(fate) => wait::follow(&source.node, &fate).inspect(|progress| {
                 if let Progress::Unconfirmed(txid) = *progress {
-                    advice.check(txid, None, || find_outbid(&source.node, txid).ok()?);
+                    advice.check(txid, || find_outbid(&source.node, txid).ok()?);
                 }
             }),
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(Progress::Unconfirmed(txid)),

@@ -1,12 +1,18 @@
 //! `wallet bump`: the function [`bump`] is the whole path of a fee bump.
 
 use clap::Args;
+use serde::Serialize;
 use tally_primitives::address::Address;
+use tally_primitives::hash::Txid;
+use tally_primitives::units::Amount;
 
 use super::{FeeBumpArgs, urgent_pricing};
+use crate::ledger::saturating_sum;
 use crate::orders::Command;
 use crate::payments::pricing::PricedPayment;
+use crate::payments::removal::Removal;
 use crate::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
+use crate::payments::{WaitingError, history};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Session, describe};
 use crate::program::outbid::warn_if_held_back;
@@ -26,6 +32,11 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
 
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
     let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
+    if args.keep_descendants
+        && let Some(refusal) = refuse_for_descendants(&mut session, txid)?
+    {
+        return Ok(refusal);
+    }
 
     // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
     let unsigned = raise_fee(&mut session, original, args)?;
@@ -45,7 +56,7 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     // 5. Broadcast it, and record the node's answer or its lack.
     let sent = session.broadcast(stored)?;
 
-    Ok(sent.report_change_of(txid, session))
+    Ok(sent.report_higher_fee(txid, session))
 }
 
 #[derive(Debug, Args)]
@@ -53,6 +64,9 @@ pub struct Bump {
     /// Take the higher fee from the recipient's amount if the change is not enough, or if there is none (`send … max`)
     #[arg(long)]
     pub from_payment: bool,
+    /// For programs that cannot ask: refuse if another transaction would disappear with it
+    #[arg(long, hide = true)]
+    pub keep_descendants: bool,
     #[command(flatten)]
     pub common: FeeBumpArgs,
 }
@@ -78,5 +92,25 @@ fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> R
 
     let order = original.order;
     let command = if original.is_cancellation { Command::Cancel(order) } else { Command::Bump(order) };
-    Ok(Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original))
+    Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original, session)
+}
+
+/// The result of `--keep-descendants`, if there are some.
+#[derive(Serialize)]
+struct Refusal {
+    /// A descendant without children. A higher fee for it counts for its ancestors too.
+    raise_instead: Txid,
+    /// What that one pays to others, if this wallet knows.
+    amount: Option<Amount>,
+}
+
+fn refuse_for_descendants(session: &mut Session<'_>, txid: Txid) -> Result<Option<Printed>> {
+    let Session { context, online, synced, .. } = session;
+    let removal = Removal::by_bump(online, synced, txid)?;
+    let Some(descendant) = removal.transactions.first().map(|last| last.txid) else { return Ok(None) };
+
+    let paid = saturating_sum(history::payees_of(&online.wallet, synced, &descendant).into_values());
+    let refusal = Refusal { raise_instead: descendant, amount: (paid > Amount::ZERO).then_some(paid) };
+    let error = WaitingError::HasDescendant { txid, descendant };
+    Ok(Some(Printed::new(context, &refusal, "Nothing was sent.").but(Some(error.into()))))
 }

@@ -34,7 +34,7 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
 
     let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
     let unsigned = pay_back(&mut session, original, &args.paying.fee)?;
-    Ok(session.sign_and_send(unsigned)?.report_change_of(txid, session))
+    Ok(session.sign_and_send(unsigned)?.print(context))
 }
 
 enum CancelStep {
@@ -108,7 +108,7 @@ fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) 
     ];
 
     let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), "Cancel the payment?");
-    Ok(draft.replacing(original))
+    draft.replacing(original, session)
 }
 
 #[derive(Serialize)]

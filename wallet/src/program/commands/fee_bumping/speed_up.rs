@@ -10,11 +10,12 @@ use crate::ledger::OwnedCoin;
 use crate::orders::{Command, Terms};
 use crate::payments::plan::{FeeLimit, Request};
 use crate::payments::pricing::{PricedPayment, Pricing, RateSource, if_short, incremental_rate, step_above};
+use crate::payments::removal::Remedy;
 use crate::payments::unconfirmed::WaitingPayment;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Session};
-use crate::program::{Context, Result};
+use crate::program::{Context, ProgramError, Result};
 
 pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let txid = args.payment.resolve(context)?;
@@ -26,7 +27,10 @@ pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed>
     let Session { online, synced, .. } = &mut session;
     let parent = WaitingPayment::find(online, synced, txid)?;
     synced.refuse_if_paid_otherwise(&txid)?;
-    let output = parent.best_output(&online.wallet, &synced.snapshot)?;
+    let output = match parent.best_output(&online.wallet, &synced.snapshot) {
+        Ok(output) => output,
+        Err(source) => return Err(ProgramError::NoFreeOutput { source, instead: Remedy::find(online, synced, txid)? }),
+    };
 
     // 2. Choose the fee rate. Here a rate that the owner names is that of child and ancestors together.
     let mut pricing = match fee.fee_rate {
@@ -47,7 +51,7 @@ pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed>
 
     // 4. Sign, ask, store and broadcast, as `send` does.
     let sent = session.sign_and_send(Draft::new(command, child.payment, summary, "Send it?"))?;
-    Ok(sent.report_change_of(txid, session))
+    Ok(sent.report_higher_fee(txid, session))
 }
 
 fn plan_child(

@@ -1,0 +1,217 @@
+//! What a replacement (RBF) removes. A transaction's outputs disappear with it, and so does every transaction that spends
+//! them. [`Removal::find`] is the one place that finds those, for warnings, questions, refusals and advice.
+
+use std::collections::BTreeSet;
+
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
+
+use super::lookup::lock_of;
+use super::{OnlineWallet, Result, SyncedState, Wallet};
+use crate::ledger::saturating_sum;
+use crate::orders::{Attempt, Fate, Order, OrderId, Place, Review};
+use crate::sources::{Nodes, unless_refused};
+
+/// Far more than a node's largest cluster. It ends the search if a node invents descendants.
+const MAX_DESCENDANTS: usize = 500;
+
+/// The waiting transactions that disappear together with the replaced ones, as far as the wallet file and the node show
+/// them.
+#[derive(Debug, Default)]
+pub struct Removal {
+    /// Children come before their parents.
+    pub transactions: Vec<Removed>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Removed {
+    pub txid: Txid,
+    /// `None` if nobody waits for its money: it only moves coins within this wallet, or the owner has cancelled it.
+    pub payer: Option<Payer>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Payer {
+    Order(OrderId),
+    /// Another copy of this wallet, which keeps the order.
+    OtherCopy,
+    Stranger,
+}
+
+impl Removal {
+    /// What a transaction that spends `coins` removes, apart from those that it has `replaced` and their other versions.
+    /// Call this before the book gets the new transaction.
+    pub fn find(
+        online: &mut OnlineWallet,
+        synced: &SyncedState,
+        replaced: &[Txid],
+        coins: &BTreeSet<OutPoint>,
+    ) -> Result<Removal> {
+        if replaced.is_empty() {
+            return Ok(Removal::default());
+        }
+        let OnlineWallet { wallet, nodes } = online;
+        let review = synced.review();
+        let mut search = Search { wallet, nodes, synced, review, seen: BTreeSet::new(), found: Vec::new() };
+
+        // The node may have an earlier version of the payment, with descendants of its own.
+        let rivals = search.spenders_in_file(|coin| coins.contains(&coin));
+        for txid in replaced.iter().chain(&rivals) {
+            search.visit(*txid)?;
+        }
+
+        // A new cancellation cancels its order again, even if the owner has paid it since.
+        let orders: Vec<&Order> = replaced.iter().filter_map(|txid| synced.book().order_with(txid)).collect();
+        let is_replaced_cancellation = |attempt: &Attempt| attempt.is_cancellation && replaced.contains(&attempt.txid);
+        let renewed = orders.iter().filter(|order| order.attempts().iter().any(is_replaced_cancellation));
+        for order in renewed.filter(|order| !order.is_cancelled()) {
+            if let Some(payment) = search.review.subject(order) {
+                search.visit(payment.txid)?;
+            }
+        }
+
+        let is_version =
+            |txid: &Txid| rivals.contains(txid) && orders.iter().any(|order| order.attempt(txid).is_some());
+        search.found.retain(|removed| !replaced.contains(&removed.txid) && !is_version(&removed.txid));
+        Ok(Removal { transactions: search.found })
+    }
+
+    /// The same for a replacement that adds no coin.
+    pub fn by_bump(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Result<Removal> {
+        Removal::find(online, synced, &[txid], &synced.book().graph().inputs(&txid).collect())
+    }
+
+    /// The transactions whose money somebody waits for, parents first.
+    pub fn payments(&self) -> Vec<Txid> {
+        self.transactions.iter().rev().filter(|removed| removed.payer.is_some()).map(|removed| removed.txid).collect()
+    }
+}
+
+/// A depth-first search for descendants.
+struct Search<'a> {
+    wallet: &'a Wallet,
+    nodes: &'a mut Nodes,
+    synced: &'a SyncedState,
+    review: Review<'a>,
+    seen: BTreeSet<Txid>,
+    found: Vec<Removed>,
+}
+
+impl Search<'_> {
+    fn visit(&mut self, txid: Txid) -> Result<()> {
+        if !self.seen.insert(txid) {
+            return Ok(());
+        }
+
+        for child in self.children_of(txid)? {
+            self.visit(child)?;
+        }
+        self.found.push(Removed { txid, payer: self.payer_of(txid) });
+        Ok(())
+    }
+
+    /// Only the file has unsent children, and only a node has those of other people. Light mode sees at least who has
+    /// spent the wallet's coins.
+    fn children_of(&mut self, parent: Txid) -> Result<Vec<Txid>> {
+        let mut children = self.spenders_in_file(|coin| coin.txid == parent);
+
+        let own_outputs = self.synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == parent);
+        children.extend(own_outputs.filter_map(|coin| coin.spent_by));
+
+        if self.nodes.light_client().is_none() && self.seen.len() < MAX_DESCENDANTS {
+            let entry = unless_refused(self.nodes.ask(|node| node.mempool_entry(&parent)))?;
+            children.extend(entry.into_iter().flat_map(|entry| entry.spentby).take(MAX_DESCENDANTS));
+        }
+        Ok(children)
+    }
+
+    /// The waiting transactions of the wallet file that spend such a coin.
+    fn spenders_in_file(&self, is_such: impl Fn(OutPoint) -> bool) -> Vec<Txid> {
+        let graph = self.synced.book().graph();
+        graph.0.keys().copied().filter(|txid| graph.inputs(txid).any(&is_such) && self.is_waiting(*txid)).collect()
+    }
+
+    /// Whether it waits for a block, for a node that accepts it, or for signatures.
+    fn is_waiting(&self, txid: Txid) -> bool {
+        match self.review.fate(txid) {
+            Fate::There(Place::Mempool) | Fate::Unsent => true,
+            Fate::There(_) | Fate::Blocked { .. } => false,
+            Fate::Held => {
+                let is_open_draft = |attempt: &Attempt| attempt.is_draft() && !attempt.is_withdrawn;
+                self.synced.view().hidden.contains(&txid) || attempt_of(self.synced, txid).is_some_and(is_open_draft)
+            }
+        }
+    }
+
+    fn payer_of(&self, txid: Txid) -> Option<Payer> {
+        if let Some(order) = self.synced.book().order_with(&txid) {
+            let is_wanted = !order.is_cancelled() && self.wallet.pays_others(order.terms());
+            let is_its_payment = self.review.subject(order).is_some_and(|attempt| attempt.txid == txid);
+            return (is_wanted && is_its_payment).then_some(Payer::Order(order.id()));
+        }
+
+        match self.synced.snapshot.waiting.iter().find(|record| record.txid == txid && record.is_ours()) {
+            Some(record) => (record.spent > saturating_sum([record.received, record.fee])).then_some(Payer::OtherCopy),
+            None => Some(Payer::Stranger),
+        }
+    }
+}
+
+/// A way to pay more for a transaction that removes no payment. The fee of a descendant counts for its ancestors too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    Bump(Txid),
+    SpeedUp(Txid),
+}
+
+impl Remedy {
+    /// Tries the last descendants first, and then the transaction itself. A replacement comes before another child,
+    /// because it needs no more bytes. `None` if this wallet has no such way.
+    pub fn find(online: &mut OnlineWallet, synced: &SyncedState, slow: Txid) -> Result<Option<Remedy>> {
+        let descendants = Removal::by_bump(online, synced, slow)?.transactions;
+        let is_candidate = |removed: &&Removed| match attempt_of(synced, removed.txid) {
+            // An unsent transfer need not be kept, and the owner may no longer want a draft or a paused payment.
+            Some(attempt) => synced.view().has(&attempt.txid) || (removed.payer.is_some() && attempt.is_expected()),
+            None => removed.payer != Some(Payer::Stranger),
+        };
+
+        for txid in descendants.iter().filter(is_candidate).map(|removed| removed.txid).chain([slow]) {
+            // A higher fee would work against its cancellation.
+            if attempt_of(synced, txid).is_some_and(|attempt| attempt.is_withdrawn) {
+                continue;
+            }
+
+            if can_replace(&online.wallet, synced, txid)
+                && Removal::by_bump(online, synced, txid)?.payments().is_empty()
+            {
+                return Ok(Some(Remedy::Bump(txid)));
+            }
+            if has_free_output(&online.wallet, synced, txid, &descendants) {
+                return Ok(Some(Remedy::SpeedUp(txid)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn attempt_of(synced: &SyncedState, txid: Txid) -> Option<&Attempt> {
+    synced.book().attempts().find(|attempt| attempt.txid == txid)
+}
+
+/// A sweep spends the coins of other keys. A channel's payments depend on the txid of its funding.
+fn can_replace(wallet: &Wallet, synced: &SyncedState, txid: Txid) -> bool {
+    let Some((order, attempt)) = synced.book().order_with(&txid).zip(synced.book().graph().get(&txid)) else {
+        return synced.snapshot.waiting.iter().any(|record| record.txid == txid && record.is_ours());
+    };
+    order.contract().is_none() && attempt.inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)))
+}
+
+/// Whether a new child could spend an output without taking it from one of the `descendants`.
+fn has_free_output(wallet: &Wallet, synced: &SyncedState, txid: Txid, descendants: &[Removed]) -> bool {
+    let graph = synced.book().graph();
+    let taken: BTreeSet<OutPoint> = descendants.iter().flat_map(|removed| graph.inputs(&removed.txid)).collect();
+    let frozen = &wallet.file.state().frozen;
+
+    let mut outputs = synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == txid);
+    outputs.any(|coin| coin.spent_by.is_none() && !taken.contains(&coin.outpoint) && !frozen.contains(&coin.outpoint))
+}
