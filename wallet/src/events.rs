@@ -89,6 +89,8 @@ pub enum PaymentEvent {
 /// Why the owner did not expect a node to have a transaction.
 #[derive(Debug)]
 pub enum Absence {
+    /// The owner has signed its cancellation, but a block has the payment.
+    FailedCancellation,
     /// A node has refused it, or the owner has withdrawn it.
     NotSentAgain,
     Lost,

@@ -90,7 +90,7 @@ impl OnlineWallet {
         view: &mut ContractView,
         funding: &mut Option<Transaction>,
         amount: Amount,
-        options: SyncOptions,
+        options: SyncOptions<'_>,
     ) -> Result<SyncedState> {
         let mut synced = self.sync(options)?;
 
@@ -119,7 +119,7 @@ impl OnlineWallet {
         &mut self,
         synced: &mut SyncedState,
         funding: &Transaction,
-        options: SyncOptions,
+        options: SyncOptions<'_>,
     ) -> Result<Option<Setback>> {
         let txid = funding.txid();
         if synced.book().order_with(&txid).is_none() {
@@ -184,7 +184,7 @@ impl OnlineWallet {
         lock: &FileLock,
         funding: &Transaction,
         contract: String,
-        options: SyncOptions,
+        options: SyncOptions<'_>,
     ) -> Result<()> {
         let mut synced = self.wallet.sync_locked(lock, &mut self.nodes, options)?;
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();

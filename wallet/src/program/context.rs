@@ -224,18 +224,18 @@ impl Context {
         print_events(&self.notices, &self.command())
     }
 
-    pub fn sync_options(&self, scope: Scope) -> SyncOptions {
+    pub fn sync_options(&self, scope: Scope) -> SyncOptions<'static> {
         SyncOptions { is_background: self.is_background, ..SyncOptions::new(scope) }
     }
 
     /// For a command that pays. A dry run sends nothing, not even what the node has forgotten.
-    pub fn sync_options_for_paying(&self, consent: Consent) -> SyncOptions {
+    pub fn sync_options_for_paying(&self, consent: Consent) -> SyncOptions<'static> {
         let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Resend };
         SyncOptions { orders, ..self.sync_options(Scope::Coins) }
     }
 
     /// For a command that continues a swap or channel.
-    pub fn sync_options_for_contract(&self) -> SyncOptions {
+    pub fn sync_options_for_contract(&self) -> SyncOptions<'static> {
         SyncOptions { is_for_contract: true, ..self.sync_options(Scope::Coins) }
     }
 

@@ -86,6 +86,9 @@ impl EventPrinter {
                 "your payment {txid}{of} has reached a node after all, although this wallet did not send it again: do \
                  not pay it again"
             )),
+            Absence::FailedCancellation => notices.warning(format_args!(
+                "your payment {txid}{of} is confirmed after all, although you cancelled it: do not pay it again"
+            )),
             Absence::Lost => notices.note(format_args!("your lost payment {txid}{of} is back: do not pay it again")),
             Absence::UnansweredCancellation => {
                 notices.note(format_args!("your cancellation {txid} had no answer, but a node has it"));

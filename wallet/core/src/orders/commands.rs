@@ -7,6 +7,7 @@
 //! | none is in doubt | a new order | a new order |
 //! | in doubt, without a purpose, with the same [`Options`] | it asks | that order |
 //! | any other in doubt | it asks | an error |
+//! | paid, while its owner thinks that it is being cancelled | it asks | an error |
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
@@ -197,6 +198,11 @@ impl Review<'_> {
         caller: &Caller,
     ) -> Result<Step, OrderError> {
         let equal = self.equal_orders(&request.terms);
+        let surprise = equal.iter().find(|one| request.intent == Intent::Unstated && self.may_seem_cancelled(one));
+        if let Some(&Receipt { order: Some(order), status, .. }) = surprise {
+            return Err(OrderError::Ambiguous { order, status });
+        }
+
         let is_same = |receipt: &Receipt| {
             self.is_same_command(receipt, request) && !self.is_max_of_other_coins(receipt, request, coins)
         };

@@ -21,6 +21,9 @@ pub struct Doubt {
     /// Whether the command had printed the txid, and was interrupted while it waited for a confirmation.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_wait_interrupted: bool,
+    /// Whether an equal `send` came before the owner knew that the cancelled order is paid.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) has_cancellation_failed: bool,
 }
 
 impl Doubt {
@@ -44,6 +47,7 @@ impl Doubt {
         self.begin();
         self.is_again |= intent == Intent::Again;
         self.is_wait_interrupted = false;
+        self.has_cancellation_failed = false;
     }
 
     pub(super) fn end(&mut self) {
@@ -70,7 +74,11 @@ impl StatusChange {
 impl Review<'_> {
     /// The attempts that have arrived or are gone.
     pub fn news(&self) -> Vec<StatusChange> {
+        let untold = self.book.orders.iter().filter(|order| self.has_untold_payment(order));
+        let untold: Vec<&Attempt> = untold.filter_map(|order| self.paying_attempt(order)).collect();
+
         let change = |attempt: &Attempt| match self.fate(attempt.txid) {
+            Fate::There(_) if untold.contains(&attempt) => Some(StatusChange::Arrived(attempt.txid)),
             Fate::There(_) => {
                 let is_surprise = matches!(attempt.stage, Stage::Unanswered | Stage::Refused | Stage::Gone);
                 (is_surprise && self.is_planned(&attempt.txid)).then_some(StatusChange::Arrived(attempt.txid))
@@ -148,6 +156,10 @@ impl Book {
         for change in self.review(view).news() {
             let stage = if matches!(change, StatusChange::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
             self.set_stage(&change.txid(), stage);
+
+            if let Some(id) = self.order_with(&change.txid()).map(Order::id) {
+                self.note_status_told(view, id);
+            }
         }
     }
 
@@ -174,7 +186,7 @@ impl Book {
     }
 
     pub(super) fn note_result_printed(&mut self, view: &View, id: OrderId) {
-        self.end_doubt(id);
+        self.end_doubt(view, id);
         let Ok(order) = self.order_mut(id) else { return };
         for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
             attempt.stage = if view.has(&attempt.txid) { Stage::Accepted } else { Stage::Gone };
@@ -186,11 +198,12 @@ impl Book {
         let mut equal = self.review(view).equal_orders(terms);
         equal.retain(|receipt| matches!(receipt.status, Status::Paid | Status::Settled));
         for id in equal.into_iter().filter_map(|receipt| receipt.order) {
-            self.end_doubt(id);
+            self.end_doubt(view, id);
         }
     }
 
-    fn end_doubt(&mut self, id: OrderId) {
+    fn end_doubt(&mut self, view: &View, id: OrderId) {
+        self.note_status_told(view, id);
         if let Ok(order) = self.order_mut(id) {
             order.doubt.end();
         }

@@ -463,6 +463,7 @@ impl Order {
     /// The wallet stops sending the payment. Others may still have it: only a cancellation in a block makes it impossible.
     pub(crate) fn cancel(&mut self) {
         self.is_cancelled = true;
+        self.is_payment_told = false;
         self.withdraw();
     }
 

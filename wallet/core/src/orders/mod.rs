@@ -15,6 +15,7 @@
 //! | `graph.rs` | when do two transactions conflict? |
 //! | `review.rs` | what is the status of an order, and what must be sent again? |
 //! | `doubt.rs` | what does the owner know about it? |
+//! | `failed_cancellation.rs` | does the owner know that a block has confirmed a cancelled payment? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
 //! | `reference.rs` | how does advice name an order? |
 //! | `agreement.rs` | which coins may another attempt spend? |
@@ -30,6 +31,7 @@ mod batch;
 mod commands;
 mod deprecated;
 mod doubt;
+mod failed_cancellation;
 mod graph;
 mod machine;
 mod receipts;
@@ -104,6 +106,9 @@ pub struct Order {
     /// Whether the owner has ended a cancelled order without waiting for proof that it cannot confirm.
     #[serde(skip_serializing_if = "Not::not")]
     is_abandoned: bool,
+    /// Whether a command has said that a block has the payment of this cancelled order.
+    #[serde(skip_serializing_if = "Not::not")]
+    is_payment_told: bool,
     /// `None` in older wallet files, like the height.
     options: Option<Options>,
     /// The tip when the order began.

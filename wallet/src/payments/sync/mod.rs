@@ -20,7 +20,7 @@ use super::{OnlineWallet, Result, SyncedState, Wallet, history};
 use crate::events::SourceEvent;
 use crate::files::replace::FileLock;
 use crate::ledger::Snapshot;
-use crate::orders::BlindSpot;
+use crate::orders::{BlindSpot, Terms};
 use crate::sources::{Nodes, Scope};
 
 pub use incoming::report_stored_news;
@@ -29,7 +29,7 @@ pub use incoming::report_stored_news;
 const USUAL_LAG: u32 = 3;
 
 #[derive(Clone, Copy, Debug)]
-pub struct SyncOptions {
+pub struct SyncOptions<'a> {
     /// A sync finds at least the coins, because the orders need them.
     pub scope: Scope,
     pub orders: OrderHandling,
@@ -39,17 +39,20 @@ pub struct SyncOptions {
     pub is_for_contract: bool,
     /// Fetch only enough coins for this amount, if possible. For a wallet [without its cache](Wallet::without_cache).
     pub excerpt_for: Option<Amount>,
+    /// What a `send` without a purpose or `--again` pays. It may be meant to replace a cancelled payment.
+    pub plain_send: Option<&'a Terms>,
 }
 
-impl SyncOptions {
+impl SyncOptions<'_> {
     /// An ordinary sync for a person.
-    pub fn new(scope: Scope) -> SyncOptions {
+    pub fn new(scope: Scope) -> SyncOptions<'static> {
         SyncOptions {
             scope,
             orders: OrderHandling::Resend,
             is_background: false,
             is_for_contract: false,
             excerpt_for: None,
+            plain_send: None,
         }
     }
 
@@ -70,13 +73,13 @@ pub enum OrderHandling {
 }
 
 impl OnlineWallet {
-    pub fn sync(&mut self, options: SyncOptions) -> Result<SyncedState> {
+    pub fn sync(&mut self, options: SyncOptions<'_>) -> Result<SyncedState> {
         self.wallet.sync(&mut self.nodes, options)
     }
 
     /// Locks the wallet, then syncs. A payment keeps the lock until a node has accepted it: otherwise two processes
     /// could select the same coins, and the payment with the higher fee would replace the other.
-    pub fn lock_and_sync(&mut self, options: SyncOptions) -> Result<(FileLock, SyncedState)> {
+    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<(FileLock, SyncedState)> {
         let lock = self.wallet.lock()?;
         let synced = self.wallet.sync_locked(&lock, &mut self.nodes, options)?;
         Ok((lock, synced))
@@ -85,7 +88,7 @@ impl OnlineWallet {
 
 impl Wallet {
     /// Asks a node what has happened to the wallet, and remembers what is useful the next time.
-    pub fn sync(&mut self, nodes: &mut Nodes, options: SyncOptions) -> Result<SyncedState> {
+    pub fn sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
         let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
 
         self.file.remember(&synced.snapshot.changes);
@@ -94,7 +97,7 @@ impl Wallet {
     }
 
     /// [`Wallet::sync`] for a caller that holds the lock. It fails if the wallet file cannot be written.
-    pub fn sync_locked(&mut self, lock: &FileLock, nodes: &mut Nodes, options: SyncOptions) -> Result<SyncedState> {
+    pub fn sync_locked(&mut self, lock: &FileLock, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
         let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
 
         self.file.update_locked(lock, &synced.snapshot.changes)?;
@@ -103,7 +106,7 @@ impl Wallet {
     }
 }
 
-fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions) -> Result<SyncedState> {
+fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
     // Before any of these transactions is forgotten: a pruned node may not know their recipients later.
     for (txid, stored) in &wallet.file.state().book.graph().0 {
         wallet.chain.cache.learn(*txid, &stored.transaction);

@@ -58,14 +58,19 @@ pub(super) fn report_status_changes(
 }
 
 fn arrival_event(wallet: &Wallet, synced: &SyncedState, order: &Order, attempt: &Attempt) -> Option<PaymentEvent> {
-    let replaces_another = order.attempts().iter().any(|other| other.is_expected() && other.was_accepted());
+    let mut others = order.attempts().iter().filter(|other| other.txid != attempt.txid);
+    let replaces_another = others.any(|other| other.is_expected() && other.was_accepted());
     if attempt.was_accepted() && replaces_another {
         // The event about that one names this one.
         return None;
     }
 
+    let is_cancelled = attempt.is_withdrawn && order.attempts().last().is_some_and(|last| last.is_cancellation);
+    let is_confirmed = synced.view().is_confirmed(&attempt.txid);
     let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
-    let after = if attempt.is_withdrawn || was_refused {
+    let after = if is_cancelled && is_confirmed {
+        Absence::FailedCancellation
+    } else if attempt.is_withdrawn || was_refused {
         Absence::NotSentAgain
     } else if attempt.was_accepted() {
         Absence::Lost

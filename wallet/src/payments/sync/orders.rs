@@ -22,7 +22,7 @@ pub(super) fn follow_orders(
     wallet: &mut Wallet,
     nodes: &mut Nodes,
     snapshot: Snapshot,
-    options: SyncOptions,
+    options: SyncOptions<'_>,
 ) -> Result<SyncedState> {
     let Observation { mut synced, mut to_resend } = observe(wallet, nodes, snapshot)?;
     if options.orders == OrderHandling::Observe || !has_work(wallet, &synced, options)? {
@@ -52,12 +52,15 @@ pub(super) fn follow_orders(
 }
 
 /// Whether a sync has anything to send, to report or to store. Most do not, and need no lock.
-fn has_work(wallet: &Wallet, synced: &SyncedState, options: SyncOptions) -> Result<bool> {
+fn has_work(wallet: &Wallet, synced: &SyncedState, options: SyncOptions<'_>) -> Result<bool> {
     let review = synced.review();
     let has_unsent = options.may_resend() && !review.unsent().is_empty();
     let has_news = !synced.snapshot.is_behind && !options.is_background && !review.news().is_empty();
 
     let mut tidied = synced.book().clone();
+    if let Some(terms) = options.plain_send {
+        tidied.doubt_failed_cancellations(synced.view(), terms);
+    }
     if !synced.snapshot.is_behind {
         tidied.handle(&mut synced.view().clone(), Event::LookEnded)?;
     }
@@ -98,8 +101,12 @@ fn conclude(
     synced: &mut SyncedState,
     lock: Option<&FileLock>,
     refusals: &Refusals,
-    options: SyncOptions,
+    options: SyncOptions<'_>,
 ) -> Result<ChangeSet> {
+    if let Some(terms) = options.plain_send {
+        synced.doubt_failed_cancellations(terms);
+    }
+
     let mut changes = ChangeSet::default();
     // A payment that seems lost may only be in a block that this node lacks.
     if synced.snapshot.is_behind {

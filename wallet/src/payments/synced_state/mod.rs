@@ -20,7 +20,9 @@ use tally_primitives::transaction::Transaction;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 use crate::ledger::Snapshot;
-use crate::orders::{Answer, BlindSpot, Book, Effect, Event, Order, OrderError, OrderId, OrderRef, Review, View};
+use crate::orders::{
+    Answer, BlindSpot, Book, Effect, Event, Order, OrderError, OrderId, OrderRef, Review, Terms, View,
+};
 use crate::policies::UnixTime;
 
 pub use broadcast::{Outgoing, StoredAttempt};
@@ -140,6 +142,11 @@ impl SyncedState {
         let terms = wallet.terms_of(transaction);
         self.handle(Event::Import { transaction: transaction.clone(), terms, time: UnixTime::now(), answer })?;
         Ok(self.book.order_with(&transaction.txid()).map(Order::id).expect("the book has imported it"))
+    }
+
+    /// See [`Book::doubt_failed_cancellations`].
+    pub(super) fn doubt_failed_cancellations(&mut self, terms: &Terms) {
+        self.book.doubt_failed_cancellations(&self.view, terms);
     }
 
     /// Counts a transaction that a node has accepted as in the mempool. A peer need not announce it back.

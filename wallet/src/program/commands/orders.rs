@@ -103,7 +103,7 @@ pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     Ok(Printed::new(context, &shown, text(&shown)))
 }
 
-fn without_resending(context: &Context) -> SyncOptions {
+fn without_resending(context: &Context) -> SyncOptions<'static> {
     SyncOptions { orders: OrderHandling::Report, ..context.sync_options(Scope::Coins) }
 }
 

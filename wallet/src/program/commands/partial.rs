@@ -409,7 +409,7 @@ fn send_finished(
     params: &Params,
     transaction: &Transaction,
     replacement: Replacement,
-    sync_options: SyncOptions,
+    sync_options: SyncOptions<'_>,
 ) -> Result<Txid> {
     let txid = transaction.txid();
     let is_own = wallet.as_mut().map(|wallet| is_payer(wallet, transaction)).transpose()?.unwrap_or(false);
@@ -454,7 +454,7 @@ fn send_own(
     online: &mut OnlineWallet,
     transaction: &Transaction,
     replacement: Replacement,
-    sync_options: SyncOptions,
+    sync_options: SyncOptions<'_>,
 ) -> Result<Vec<Txid>> {
     let (lock, mut synced) = online.lock_and_sync(sync_options)?;
     if synced.is_confirmed(&online.wallet, &transaction.txid()) {

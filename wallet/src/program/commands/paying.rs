@@ -130,7 +130,7 @@ impl<'a> Session<'a> {
         context: &'a Context,
         mut online: OnlineWallet,
         consent: Consent,
-        options: SyncOptions,
+        options: SyncOptions<'_>,
     ) -> Result<Session<'a>> {
         let (lock, synced) = online.lock_and_sync(options)?;
         Ok(Session { context, online, lock, synced, consent })

@@ -158,19 +158,20 @@ fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, 
         payees = spreadsheet::read(path, &online.wallet.params, &context.readable_names(), &context.notices)?;
     }
 
+    let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
+    let terms = Terms::new(recipients.collect(), &online.wallet.params.address_prefix);
+    let plain_send = (args.purpose.is_none() && !args.again && !args.new_order).then_some(&terms);
+
     online.nodes.limit_calls(args.wait.call_limit_before());
-    let sync_options = SyncOptions { excerpt_for, ..context.sync_options_for_paying(args.paying.consent) };
+    let sync_options = SyncOptions { excerpt_for, plain_send, ..context.sync_options_for_paying(args.paying.consent) };
     let mut session = Session::begin(context, online, args.paying.consent, sync_options)?;
 
-    let request = read_request(&mut session, args, &payees)?;
+    let request = read_request(&mut session, args, terms)?;
     Ok((session, Instruction { request, payees, from: args.from.clone(), coins }))
 }
 
-fn read_request(session: &mut Session<'_>, args: &Send, payees: &[Payee]) -> Result<SendRequest> {
+fn read_request(session: &mut Session<'_>, args: &Send, terms: Terms) -> Result<SendRequest> {
     let wallet = &session.online.wallet;
-    let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
-    let terms = Terms::new(recipients.collect(), &wallet.params.address_prefix);
-
     let policy_named = |name: &String| wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() });
     let from = args.from.as_ref().map(policy_named).transpose()?.map(|known| known.policy.hash());
     let memo = args.memo.clone().unwrap_or_default();
