@@ -45,6 +45,10 @@ pub enum WalletError {
     CannotTell { order: OrderRef, spot: BlindSpot },
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },
+    #[error("the fee would be {fee} TALLY, and you have limited that of order {order} to {limit}")]
+    FeeAboveOrderLimit { order: OrderId, fee: Amount, limit: Amount },
+    #[error("the fee would be {fee} TALLY, more than the {received} that this payment brings you")]
+    FeeAboveReceived { fee: Amount, received: Amount },
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
     #[error("{source}")]
     Unanswered { source: Box<NodesError>, next_step: NextStep },
@@ -99,6 +103,18 @@ impl WalletError {
 
     pub fn lacks_funds(&self) -> bool {
         matches!(self.selection(), Some(SelectionError::NotEnough { .. }))
+    }
+
+    /// Whether `--max-fee` could allow the payment.
+    pub fn exceeds_fee_limit(&self) -> bool {
+        use PaymentError::{AbsurdRate, FeeAboveAmount, FeeAboveLimit};
+
+        matches!(
+            self,
+            WalletError::Payment(FeeAboveLimit { .. } | AbsurdRate { .. } | FeeAboveAmount { .. })
+                | WalletError::FeeAboveOrderLimit { .. }
+                | WalletError::FeeAboveReceived { .. }
+        )
     }
 
     /// Adds to "not enough funds" how much the owner has frozen. Coin selection never sees frozen coins.

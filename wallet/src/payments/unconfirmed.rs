@@ -4,6 +4,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 
+use super::lookup::lock_of;
 use super::plan::ToBeat;
 use super::pricing::Pricing;
 use super::{OnlineWallet, Result, SyncedState, WaitingError, Wallet};
@@ -68,6 +69,17 @@ impl WaitingPayment {
         let mut coins = wallet.spendable(snapshot);
         coins.retain(|coin| coin.height.is_some() && !spends(&self.transaction, coin.outpoint));
         coins
+    }
+
+    /// What it brings this wallet. `None` if the wallet or one of its policies pays it.
+    pub fn received_from_others(&self, wallet: &Wallet) -> Option<Amount> {
+        let Transaction { inputs, outputs, .. } = &self.transaction;
+        if inputs.iter().any(|input| wallet.is_mine_or_policy(&lock_of(input))) {
+            return None;
+        }
+
+        let own = outputs.iter().filter(|output| wallet.is_mine_or_policy(&output.lock));
+        Some(saturating_sum(own.map(|output| output.value)))
     }
 
     fn fee(&self, coins: &[OwnedCoin]) -> Amount {

@@ -65,11 +65,7 @@ impl ProgramError {
             WalletError::Order(_) | WalletError::StillCancelling { .. } => {
                 "`wallet orders` lists the orders".to_owned()
             }
-            WalletError::Payment(
-                PaymentError::FeeAboveLimit { .. }
-                | PaymentError::AbsurdRate { .. }
-                | PaymentError::FeeAboveAmount { .. },
-            ) => "try again when fees are lower".to_owned(),
+            error if error.exceeds_fee_limit() => "try again when fees are lower".to_owned(),
             _ => return None,
         })
     }
@@ -158,9 +154,9 @@ fn hint_for(error: &WalletError) -> Option<Hint> {
         WalletError::Network(NetworkError::WrongWallet { .. } | NetworkError::Unknown { .. }) => {
             "name the wallet's network with --network NAME|FILE"
         }
-        WalletError::Payment(
-            PaymentError::FeeAboveLimit { .. } | PaymentError::AbsurdRate { .. } | PaymentError::FeeAboveAmount { .. },
-        ) => return Some(Hint::new("to pay it anyway, allow it with --max-fee AMOUNT").needing(&["max-fee"])),
+        error if error.exceeds_fee_limit() => {
+            return Some(Hint::new("to pay it anyway, allow it with --max-fee AMOUNT").needing(&["max-fee"]));
+        }
         WalletError::Policy(PolicyUseError::Text(_)) => "`wallet policy show --help` explains the language",
         WalletError::Policy(PolicyUseError::Unknown { .. }) => {
             "`wallet policy list` shows them, `wallet policy add NAME POLICY` adds one"

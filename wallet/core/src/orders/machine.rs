@@ -104,6 +104,8 @@ pub struct Circumstances {
     pub coins: CoinChoice,
     /// For a new order: the wallet's transactions that are not final, as far as they may pay its recipients.
     pub earlier_payments: Vec<Txid>,
+    /// For `send` and `retry`: the order's [limit on the fee](Order::max_fee) from this attempt on.
+    pub max_fee: Option<Amount>,
 }
 
 /// How the coins of an attempt were chosen.
@@ -275,6 +277,9 @@ impl Book {
 
         if order.id > self.last_id {
             self.note_earlier_payments(&order, &circumstances.earlier_payments);
+        }
+        if matches!(signed.command, Command::Begin { .. } | Command::Retry { .. }) {
+            order.max_fee = circumstances.max_fee;
         }
         let transaction = &signed.stored.transaction;
         match circumstances.coins {

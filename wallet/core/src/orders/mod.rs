@@ -111,6 +111,9 @@ pub struct Order {
     is_payment_told: bool,
     /// `None` in older wallet files, like the height.
     options: Option<Options>,
+    /// The `--max-fee` that the owner has named for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_fee: Option<Amount>,
     /// The tip when the order began.
     height: Option<Height>,
     /// For the funding of a swap or channel: the command that continues it. Only that command sends the funding again.
@@ -258,6 +261,11 @@ impl Order {
 
     pub fn height(&self) -> Option<Height> {
         self.height
+    }
+
+    /// The highest fee that a `retry` may pay without a limit of its own.
+    pub fn max_fee(&self) -> Option<Amount> {
+        self.max_fee
     }
 
     pub fn attempts(&self) -> &[Attempt] {

@@ -20,8 +20,8 @@ use crate::files::failpoint;
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, OwnedCoin};
 use crate::orders::{
-    Answer, Circumstances, CoinChoice, Command, Effect, Event, OrderId, Place, SendRequest, Sending, Signed, Stored,
-    Terms, Transfers,
+    Answer, Circumstances, Command, Effect, Event, OrderId, Place, SendRequest, Sending, Signed, Stored, Terms,
+    Transfers,
 };
 use crate::payments::notes::inherit_notes;
 use crate::payments::plan::Payment;
@@ -61,7 +61,7 @@ impl SyncedState {
         online: &mut OnlineWallet,
         spent: &[OwnedCoin],
         mut signed: Signed,
-        choice: CoinChoice,
+        mut circumstances: Circumstances,
     ) -> Result<Outgoing> {
         let OnlineWallet { wallet, nodes } = online;
         let transaction = &signed.stored.transaction;
@@ -71,8 +71,6 @@ impl SyncedState {
         self.learn_ancestors(wallet, nodes, spent)?;
         signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
 
-        let mut circumstances = Circumstances::default();
-        circumstances.coins = choice;
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
             &signed.command
         {
@@ -97,7 +95,7 @@ impl SyncedState {
         let spent = Vec::from_iter(self.snapshot.coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned());
 
         let signed = Signed::new(command, transaction, UnixTime::now(), self.snapshot.height);
-        self.prepare(online, &spent, signed, CoinChoice::AsBefore)
+        self.prepare(online, &spent, signed, Circumstances::default())
     }
 
     /// Writes an attempt to the wallet file. The caller has held the lock since its last sync.
@@ -145,7 +143,7 @@ impl SyncedState {
             } else {
                 let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
                 let signed = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
-                let outgoing = self.prepare(online, &payment.spent, signed, CoinChoice::AsBefore)?;
+                let outgoing = self.prepare(online, &payment.spent, signed, Circumstances::default())?;
                 self.send_out(online, lock, outgoing)?;
                 on_accepted();
             }

@@ -15,7 +15,7 @@ use tally_process::tally::typed;
 use super::{Printed, Reported, sent_in};
 use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin};
-use crate::orders::{CoinChoice, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
+use crate::orders::{Circumstances, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
@@ -33,7 +33,8 @@ use crate::sources::NodesError;
 pub(super) struct Draft {
     pub command: Command,
     pub payment: Payment,
-    pub choice: CoinChoice,
+    /// What the order keeps for later attempts.
+    pub circumstances: Circumstances,
     /// What a payment of everything (`max`) leaves in the wallet.
     pub left: Option<Amount>,
     /// The keys of a policy; `None` for the wallet's own coins.
@@ -56,7 +57,7 @@ impl Draft {
             payment,
             summary,
             question,
-            choice: CoinChoice::AsBefore,
+            circumstances: Circumstances::default(),
             left: None,
             signer: None,
             missing: None,
@@ -142,7 +143,7 @@ impl<'a> Session<'a> {
         let Draft {
             command,
             payment,
-            choice,
+            circumstances,
             left,
             signer,
             missing,
@@ -166,7 +167,7 @@ impl<'a> Session<'a> {
 
         let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, choice)?;
+        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, circumstances)?;
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 

@@ -4,7 +4,8 @@ use serde::Serialize;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 
-use super::{FeeBumpArgs, urgent_pricing};
+use super::{FeeBumpArgs, added_coins, urgent_pricing};
+use crate::ledger::spends;
 use crate::orders::{Command, Event, OrderId, Receipt, Status};
 use crate::payments::pricing::PricedPayment;
 use crate::payments::replacement::Replaceable;
@@ -101,11 +102,12 @@ fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) 
     let PricedPayment { payment, price } = priced;
 
     let back = if original.spendable.keeps_change() { "back to the policy" } else { "to this wallet" };
-    let summary = [
+    let mut summary = vec![
         format!("Cancel  {}", original.payment.txid),
         format!("by paying {} TALLY of it {back}", payment.amount()),
         fee_line(&payment, &price),
     ];
+    summary.extend(added_coins(&payment, |coin| spends(&original.payment.transaction, coin)));
 
     let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), "Cancel the payment?");
     draft.replacing(original, session)

@@ -11,9 +11,10 @@ pub mod cancel;
 pub mod speed_up;
 
 use clap::Args;
+use tally_primitives::transaction::OutPoint;
 
 use crate::payments::WalletError;
-use crate::payments::plan::{ABSURD_RATE, FeeLimit};
+use crate::payments::plan::{ABSURD_RATE, FeeLimit, Payment};
 use crate::payments::pricing::{NEXT_BLOCK, Pricing};
 use crate::program::ids::TypedTxid;
 use crate::program::options::{FeeOptions, Paying, pasted};
@@ -36,4 +37,10 @@ fn urgent_pricing(fee: &FeeOptions, nodes: &mut Nodes) -> Result<Pricing, Wallet
         return Pricing::ask(fee.choice(NEXT_BLOCK + 1), nodes);
     }
     Ok(pricing)
+}
+
+/// The lines of a summary about the coins that a transaction spends only because of its fee.
+fn added_coins(payment: &Payment, is_expected: impl Fn(OutPoint) -> bool) -> impl Iterator<Item = String> {
+    let added = payment.spent.iter().filter(move |coin| !is_expected(coin.outpoint));
+    added.map(|coin| format!("To pay the fee, this also spends your coin {} of {} TALLY.", coin.outpoint, coin.value))
 }

@@ -5,14 +5,14 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::units::FeeRate;
 
-use super::{FeeBumpArgs, urgent_pricing};
+use super::{FeeBumpArgs, added_coins, urgent_pricing};
 use crate::ledger::OwnedCoin;
 use crate::orders::{Command, Terms};
 use crate::payments::plan::{FeeLimit, Request};
 use crate::payments::pricing::{PricedPayment, Pricing, RateSource, if_short, incremental_rate, step_above};
 use crate::payments::removal::Remedy;
 use crate::payments::unconfirmed::WaitingPayment;
-use crate::payments::{OnlineWallet, SyncedState, WaitingError};
+use crate::payments::{OnlineWallet, SyncedState, WaitingError, WalletError};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Session};
 use crate::program::{Context, ProgramError, Result};
@@ -73,7 +73,16 @@ fn plan_child(
         request.must_spend.extend(parent.other_coins(wallet, snapshot).into_iter().max_by_key(|coin| coin.value));
         pricing.plan(nodes, &request, &[])
     });
-    Ok(planned.map_err(|error| error.with_frozen(wallet.withheld(snapshot).frozen))?)
+    let child = planned.map_err(|error| error.with_frozen(wallet.withheld(snapshot).frozen))?;
+
+    // The usual limit counts that coin as sent, although only the payment is at stake.
+    let fee = child.payment.fee;
+    match parent.received_from_others(wallet) {
+        Some(received) if limit == FeeLimit::Usual && fee > received => {
+            Err(WalletError::FeeAboveReceived { fee, received }.into())
+        }
+        _ => Ok(child),
+    }
 }
 
 /// `paid` is the rate of the parent so far.
@@ -90,6 +99,7 @@ fn summary(synced: &SyncedState, parent: Txid, paid: FeeRate, child: &PricedPaym
         ),
         format!("Back    {:>17} TALLY", payment.amount()),
     ];
+    lines.extend(added_coins(payment, |coin| coin.txid == parent));
 
     if let Some(order) = synced.book().order_with(&parent).filter(|_| !synced.view().has(&parent)) {
         lines.push(format!("The node lacks that transaction, so this sends both, and pays order {}.", order.id()));

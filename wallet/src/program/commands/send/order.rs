@@ -1,9 +1,13 @@
 //! Step 1 of a payment: which order a command means. [The orders](crate::orders::Step) have the rules. Where these
 //! leave a doubt, this file asks the owner.
 
+use tally_primitives::units::Amount;
+
 use super::Instruction;
 use crate::files::waiter::Waiter;
-use crate::orders::{Caller, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step};
+use crate::orders::{
+    Caller, Circumstances, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step,
+};
 use crate::payments::{SyncedState, Wallet, WalletError};
 use crate::program::commands::paying::Session;
 use crate::program::{Result, prompt};
@@ -40,6 +44,13 @@ impl UnpaidOrder {
     pub fn coin_choice(self) -> CoinChoice {
         let (UnpaidOrder::New { coins, .. } | UnpaidOrder::Existing { coins, .. }) = self;
         coins
+    }
+
+    pub fn circumstances(self, max_fee: Option<Amount>) -> Circumstances {
+        let mut circumstances = Circumstances::default();
+        circumstances.coins = self.coin_choice();
+        circumstances.max_fee = max_fee;
+        circumstances
     }
 
     pub fn command(self, request: SendRequest) -> Command {

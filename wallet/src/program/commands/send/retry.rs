@@ -3,12 +3,13 @@
 
 use clap::Args;
 use serde_json::json;
+use tally_primitives::units::Amount;
 
 use super::Instruction;
 use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
 use super::selection::select_coins;
 use crate::orders::{Caller, CoinChoice, OrderError, OrderId, OrderRef, Recipient, Status, Step};
-use crate::payments::{SyncedState, Wallet};
+use crate::payments::{SyncedState, Wallet, WalletError};
 use crate::program::commands::paying::Session;
 use crate::program::commands::{Printed, confirming};
 use crate::program::options::{Paying, pasted};
@@ -19,7 +20,7 @@ use crate::program::{Context, ProgramError, Result};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 It sends the order's transaction again, or signs one that conflicts with all earlier ones, or reports that the order is paid. \
-It keeps --from and --coins, and for max the coins of the first attempt.
+It keeps --from, --coins and --max-fee, and for max the coins of the first attempt.
 
 Examples:
   wallet retry 7
@@ -54,16 +55,27 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
         return confirming::report_earlier(session, &receipt, args.wait);
     }
 
-    let instruction = instruction_of(&session.online.wallet, synced, id)?;
+    let max_fee = args.paying.fee.max_fee.or(synced.book().order(id)?.max_fee());
+    let instruction = instruction_of(&session.online.wallet, synced, id, max_fee)?;
     let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
     let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+
+    // The order's limit does not replace the usual ones: it was meant for the fees of that time.
+    if let Some(limit) = max_fee.filter(|limit| draft.payment.fee > *limit) {
+        return Err(WalletError::FeeAboveOrderLimit { order: id, fee: draft.payment.fee, limit }.into());
+    }
 
     let sent = session.sign_and_send(draft)?;
     Ok(confirming::report(session, sent, args.wait))
 }
 
 /// What the owner has said when they made this order.
-fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Result<Instruction> {
+fn instruction_of(
+    wallet: &Wallet,
+    synced: &SyncedState,
+    order: OrderId,
+    max_fee: Option<Amount>,
+) -> Result<Instruction> {
     let request = synced.review().request_of(synced.book().order(order)?);
 
     let payee = |paid: &Recipient| Payee {
@@ -79,7 +91,7 @@ fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Resu
         Some(known) => known.name.clone(),
         None => wallet.address_to(lock).to_string(),
     });
-    Ok(Instruction { request, payees, from, coins: Vec::new() })
+    Ok(Instruction { request, payees, from, coins: Vec::new(), max_fee })
 }
 
 /// Prints an order of which only the outcome is left.
