@@ -177,11 +177,25 @@ impl Pricing {
             self.add_siblings(nodes, &mut paid)?;
         }
 
-        // Miners take them in one piece.
+        let rate = self.rate_for(self.size_in_one_block(size, &paid));
         let paid = total(paid.values().map(Relative::as_parent));
         let unpaid = total(unpaid.values().map(Relative::as_parent));
-        let rate = self.rate_for(size.saturating_add(paid.size));
         Ok(Price { rate, source: self.source_of(rate), paid, unpaid })
+    }
+
+    /// Miners take a transaction in one piece with the ancestors that it pays for, and a large piece needs a higher
+    /// rate. But the estimate has a margin. So ancestors that pay at least half of it can mostly confirm one by one, if
+    /// they have several blocks for that.
+    fn size_in_one_block(&self, size: usize, paid: &BTreeMap<Txid, Relative>) -> usize {
+        let has_time = matches!(self.source, RateSource::Estimate { blocks } if blocks > NEXT_BLOCK);
+        let half = FeeRate::from_notches_per_kilobyte(self.rate.to_notches_per_kilobyte() / 2);
+
+        let sizes = paid.values().map(|ancestor| ancestor.size);
+        if has_time && paid.values().all(|ancestor| ancestor.rate() >= half) {
+            sizes.fold(size, usize::max)
+        } else {
+            sizes.fold(size, usize::saturating_add)
+        }
     }
 
     fn source_of(&self, rate: FeeRate) -> RateSource {
