@@ -79,7 +79,7 @@ pub(super) fn select_coins(
     let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
     let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
     let names = context.readable_names();
-    let mut summary = summary(&names, &payment, &payees, &price, &spendable);
+    let mut summary = summary(&online.wallet, &names, &payment, &payees, &price, &spendable);
     summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
@@ -194,6 +194,7 @@ fn change_of_draft(wallet: &Wallet, synced: &SyncedState, txid: &Txid) -> Option
 
 /// What the owner sees before they agree.
 fn summary(
+    wallet: &Wallet,
     names: &Names,
     payment: &Payment,
     payees: &[Payee],
@@ -210,13 +211,29 @@ fn summary(
 
     let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
     lines.extend(describe(payment, (&addresses, names), price));
-    lines.push(format!("You pay {} TALLY in all.", saturating_sum([payment.amount(), payment.fee])));
+    lines.push(total_line(wallet, payment, payees));
 
     lines.extend(payees.iter().filter_map(Payee::overridden_amount).map(|warning| format!("Warning: {warning}.")));
     if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
         lines.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
     }
     lines
+}
+
+/// What leaves the wallet.
+fn total_line(wallet: &Wallet, payment: &Payment, payees: &[Payee]) -> String {
+    let to_others = payees.iter().zip(&payment.amounts).filter(|(payee, _)| !wallet.is_mine(&payee.address.lock));
+    let to_others = saturating_sum(to_others.map(|(_, amount)| *amount));
+    let to_self = payment.amount().checked_sub(to_others).unwrap_or_default();
+    let total = saturating_sum([to_others, payment.fee]);
+
+    if to_self == Amount::ZERO {
+        format!("You pay {total} TALLY in all.")
+    } else if to_others == Amount::ZERO {
+        format!("You pay yourself, so only the fee of {total} TALLY leaves the wallet.")
+    } else {
+        format!("You pay {total} TALLY in all. Another {} TALLY go to your own addresses.", to_self.short())
+    }
 }
 
 fn labels_of(payees: &[Payee]) -> ChangeSet {
