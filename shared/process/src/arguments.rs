@@ -235,30 +235,51 @@ fn find_dash(describe: impl Fn() -> Command, arguments: &[OsString]) -> Option<E
     Some(describe().error(ErrorKind::UnknownArgument, message))
 }
 
-/// A better error for a text that begins with a hyphen, if there is one.
+/// A better error for a text or a number that begins with a hyphen, if there is one.
 fn explain_hyphen(command: &mut Command, arguments: &[OsString], error: Error) -> Error {
     if error.kind() != ErrorKind::UnknownArgument {
         return error;
     }
     let words: Vec<String> = before_end(arguments).collect();
+    let unknown = error.get(ContextKind::InvalidArg).map(ToString::to_string);
+
     let message = words.windows(2).find_map(|pair| {
         let [before, text] = pair else { return None };
+        let takes_value = find_option(command, before).is_some_and(|option| option.get_action().takes_values());
+
+        // clap reads -50 as the options -5 and -0.
+        if is_negative_number(text) && unknown.as_ref().is_some_and(|option| text.starts_with(option)) {
+            return Some(match takes_value {
+                true => format!(
+                    "'{text}' is negative: if {before} should really get that, type {before}={}",
+                    shell::word(text)
+                ),
+                false => format!("'{text}' is negative: write an amount or a number without the minus sign"),
+            });
+        }
+
         let is_text = text.contains(' ') || (!text.starts_with("--") && text.contains(char::is_alphabetic));
         if !text.starts_with('-') || !is_text || find_option(command, text).is_some() {
             return None;
         }
-        match find_option(command, before).filter(|option| option.get_action().takes_values()) {
-            Some(_) => Some(format!(
+        match takes_value {
+            true => Some(format!(
                 "{before} needs an equals sign before a value that begins with a hyphen: type {before}={}",
                 shell::word(text)
             )),
-            None if text.contains(' ') => {
+            false if text.contains(' ') => {
                 Some(format!("a text that begins with a hyphen needs -- before it: type -- {}", shell::word(text)))
             }
-            None => None,
+            false => None,
         }
     });
     message.map_or(error, |message| command.error(ErrorKind::UnknownArgument, message))
+}
+
+/// Also with a unit, as in `-50notch`.
+fn is_negative_number(word: &str) -> bool {
+    let digits = word.strip_prefix("-.").or(word.strip_prefix('-'));
+    digits.is_some_and(|digits| digits.starts_with(|first: char| first.is_ascii_digit()) && !digits.contains(' '))
 }
 
 /// The arguments before `--`, after which there are no options. They are safe to print.

@@ -84,7 +84,11 @@ fn wrong_usage_has_a_problem_and_advice() {
 
 #[test]
 fn dashes_and_hyphens_are_explained() {
-    let cases: [(&[&str], &str); 6] = [
+    let cases: [(&[&str], &str); 10] = [
+        (&["read", "-50"], "'-50' is negative: write an amount"),
+        (&["read", "a", "-.5"], "'-.5' is negative"),
+        (&["read", "-50notch"], "'-50notch' is negative"),
+        (&["--label", "-2.5"], "type --label=-2.5"),
         (&["read", "a", "–dry-run"], "'–dry-run' begins with a dash: type --dry-run with two hyphens"),
         (&["—dir=x"], "'—dir' begins with a dash: type --dir with two hyphens"),
         (&["\u{2011}\u{2011}dry\u{2011}run"], "type --dry-run with two hyphens"),
