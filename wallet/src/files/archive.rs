@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash, sha256, tagged_hash};
 use tally_process::files::beside;
 
-use super::replace::{check_place, open_regular, skip_mark, write_atomically};
+use super::replace::{check_place, open_regular, skip_mark, write_beside_wallet};
 use super::wallet_file::{FileError, Hex, NONCE_SIZE, cipher};
 use crate::keys::Account;
 use crate::ledger::Label;
@@ -187,7 +187,7 @@ impl Archive {
         }
         if self.parts.is_empty() {
             check_place(&self.path, KIND, |_| Ok(false))?;
-            write_atomically(&self.path, &[MARK, &bytes].concat())?;
+            write_beside_wallet(&self.path, &[MARK, &bytes].concat())?;
         } else {
             let write = || {
                 let mut file = OpenOptions::new().append(true).open(&self.path)?;

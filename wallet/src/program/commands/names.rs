@@ -8,7 +8,7 @@ use serde_json::json;
 use tally_primitives::names::{Name, Names};
 
 use super::Printed;
-use crate::files::replace::write_atomically;
+use crate::files::replace::write_beside_wallet;
 use crate::program::context::read_names;
 use crate::program::formats::render;
 use crate::program::{Context, ProgramError, Result};
@@ -55,7 +55,7 @@ fn change(context: &Context, name: &Name, address: Option<&str>) -> Result<()> {
         _ => {
             own.remove(name);
             own.0.extend(address.map(|address| (name.clone(), address)));
-            return Ok(write_atomically(&context.own_names(), own.to_toml().as_bytes())?);
+            return Ok(write_beside_wallet(&context.own_names(), own.to_toml().as_bytes())?);
         }
     };
     Err(ProgramError::Name { problem })

@@ -21,7 +21,7 @@ use super::LightError;
 use super::chain::{HeaderChain, MAX_HEADERS};
 use super::transactions::Transactions;
 use crate::events::{EventSink, FileEvent};
-use crate::files::replace::{check_place, open_regular, skip_mark, write_atomically};
+use crate::files::replace::{check_place, open_regular, skip_mark, write_beside_wallet};
 use crate::files::wallet_file::FileError;
 use crate::ledger::Covered;
 
@@ -141,7 +141,7 @@ impl Memory {
         check_place(&self.findings, "light mode's list of transactions", is_ours)?;
         let (owner, genesis, tip) = (self.owner, self.genesis, chain.tip());
         let content = encode::encode(&Content { format: FORMAT, owner, genesis, tip, findings: findings.clone() });
-        write_atomically(&self.findings, &[FINDINGS_MARK, &sha256(&content), &content].concat())
+        write_beside_wallet(&self.findings, &[FINDINGS_MARK, &sha256(&content), &content].concat())
     }
 
     /// Appends new headers. After a reorganisation the file is truncated first. If the program is killed in between, the missing headers are
@@ -165,7 +165,7 @@ impl Memory {
         match (kept > 0).then(|| cut(&self.headers, end as u64)).flatten() {
             Some(mut file) => file.write_all(&headers_from(kept)).map_err(FileError::io("write", &self.headers))?,
             // As a whole, so that the mark is never missing.
-            None => write_atomically(&self.headers, &[HEADERS_MARK, &headers_from(0)].concat())?,
+            None => write_beside_wallet(&self.headers, &[HEADERS_MARK, &headers_from(0)].concat())?,
         }
         self.written = Some(now);
         Ok(())
