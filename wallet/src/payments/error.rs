@@ -6,7 +6,7 @@ use tally_primitives::units::{Amount, FeeRate};
 
 use super::lists::list_txids;
 use super::partial::PartialError;
-use super::plan::PaymentError;
+use super::plan::{PaymentError, most_recipients};
 use super::selection::SelectionError;
 use crate::files::network::NetworkError;
 use crate::files::state_file::StateFileError;
@@ -49,6 +49,11 @@ pub enum WalletError {
     FeeAboveOrderLimit { order: OrderId, fee: Amount, limit: Amount },
     #[error("the fee would be {fee} TALLY, more than the {received} that this payment brings you")]
     FeeAboveReceived { fee: Amount, received: Amount },
+    #[error(
+        "{recipients} recipients and the coins that pay them would take {size} bytes, and nodes relay up to {max}: \
+         pay fewer recipients at once"
+    )]
+    TooManyRecipients { recipients: usize, size: usize, max: usize },
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
     #[error("{source}")]
     Unanswered { source: Box<NodesError>, next_step: NextStep },
@@ -115,6 +120,16 @@ impl WalletError {
                 | WalletError::FeeAboveOrderLimit { .. }
                 | WalletError::FeeAboveReceived { .. }
         )
+    }
+
+    /// Blames the recipients for a transaction that is too large, if their outputs take most of the room.
+    pub(super) fn with_recipients(self, recipients: usize) -> WalletError {
+        match self.selection() {
+            Some(&SelectionError::TooLarge { size, max, .. }) if recipients > most_recipients() / 2 => {
+                WalletError::TooManyRecipients { recipients, size, max }
+            }
+            _ => self,
+        }
     }
 
     /// Adds to "not enough funds" how much the owner has frozen. Coin selection never sees frozen coins.

@@ -275,7 +275,7 @@ impl Pricing {
     pub fn plan(&mut self, nodes: &mut Nodes, request: &Request, coins: &[OwnedCoin]) -> Result<PricedPayment> {
         let best = match self.plan_with(nodes, request, coins) {
             Ok(usual) if usual.price.missing_fee() == Amount::ZERO => usual,
-            Err(error) if !error.lacks_funds() => return Err(error),
+            Err(error) if !error.lacks_funds() => return Err(error.with_recipients(request.recipients.len())),
             usual => match (usual, self.plan_with_cheap_coins(nodes, request, coins)?) {
                 (Ok(usual), Some(other)) if usual.cost() <= other.cost() => usual,
                 (_, Some(other)) => other,

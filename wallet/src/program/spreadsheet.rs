@@ -17,7 +17,6 @@ use super::options::parse_send_amount;
 use super::recipients::Payee;
 use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;
-use crate::payments::few;
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
 use table::TableRow;
@@ -46,15 +45,20 @@ pub fn read(path: &Path, params: &Params, names: &Names, notices: &Notices) -> R
 }
 
 fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>, String> {
-    let Sheet { separator, heading, rows } = Sheet::read(text, names, notices)?;
-    let heading = heading.as_ref();
-    let rows = &rows[..];
+    let sheet = Sheet::read(text, names, most_recipients())?;
+    let separator = sheet.separator;
+    let heading = sheet.heading.as_ref();
+    let rows = &sheet.rows[..];
+
     let columns = match heading {
         Some(heading) => {
             Columns::named(heading, rows, notices).map_err(|problem| format!("line {}: {problem}", heading.line))?
         }
         None => Columns::USUAL,
     };
+    let is_in_notches = columns.is_in_notches || rows.iter().all(|row| has_word(columns.amount_in(row), NOTCH_WORDS));
+    sheet.skip_titles(is_in_notches, notices)?;
+
     // Programs that write decimal commas separate cells by semicolons or tabs. They may separate thousands by points.
     let has_commas = matches!(separator, ';' | '\t') || rows.iter().any(|row| columns.amount_in(row).contains(','));
     let mut payees: Vec<Payee> = Vec::new();
@@ -64,7 +68,7 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
         let amount = columns.amount_in(row);
         let found = if heading.is_none() && is_numeric(row.cell(2)) {
             Err(two_meanings(amount, row.cell(2), separator))
-        } else if row.cells.iter().skip(columns.count).any(|cell| heading.is_some() || !cell.is_empty()) {
+        } else if row.cells.len() > columns.count || (heading.is_some() && row.width > columns.count) {
             Err(TOO_MANY_CELLS.to_owned())
         } else if has_commas && may_be_thousands(amount) {
             Err(thousands_or_decimals(amount))
@@ -79,15 +83,21 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
             Err(_) if titles::is_total(row, names) => mistakes.push((row.line, TOTAL.to_owned())),
             Err(problem) => mistakes.push((row.line, problem)),
         }
+
+        if mistakes.len() > 1 + MAX_NAMED {
+            break;
+        }
     }
+
     if let Some(((line, problem), others)) = mistakes.split_first() {
         return Err(format!("line {line}: {problem}{}", also_wrong(others)));
     }
     match payees.len() {
         0 => Err("it has no recipients: each line needs an address and an amount".to_owned()),
-        count if count > most_recipients() => {
-            Err(format!("{count} payments do not fit into one transaction; split the file after {}", most_recipients()))
-        }
+        count if count > most_recipients() => Err(format!(
+            "more than {0} payments do not fit into one transaction; split the file after {0}",
+            most_recipients()
+        )),
         _ => Ok(payees),
     }
 }
@@ -109,10 +119,13 @@ const AMOUNT_WORDS: &str = "amount value sum total tally notch notches betrag su
 /// Words that do not change the meaning of an amount, as in "amount to pay".
 const HARMLESS_WORDS: &str = "in en to pay payment due invoice";
 const LABEL_WORDS: &str = "label name note comment description nom nombre nome naam notiz";
+const NOTCH_WORDS: &str = "notch notches";
 const UNIT_WORDS: &str = "unit currency einheit wahrung devise moneda";
-/// Headings of numbers that are not amounts of TALLY.
-const OTHER_WORDS: &str = "invoice rechnung facture factura order number no nr id reference ref date year fee quantity hours percent \
-                           eur euro euros usd dollar dollars gbp chf btc bitcoin sat sats satoshi satoshis cent cents mtally";
+/// Headings of numbers that are not amounts.
+const OTHER_WORDS: &str =
+    "invoice rechnung facture factura order number no nr id reference ref date year fee quantity hours percent";
+const CURRENCY_WORDS: &str =
+    "eur euro euros usd dollar dollars gbp chf btc bitcoin sat sats satoshi satoshis cent cents mtally";
 
 fn words(heading: &str) -> Vec<String> {
     let plain: String = heading.nfkd().filter(|letter| !is_combining_mark(*letter)).collect::<String>().to_lowercase();
@@ -121,6 +134,12 @@ fn words(heading: &str) -> Vec<String> {
 
 fn has_word(heading: &str, list: &str) -> bool {
     words(heading).iter().any(|word| list.split(' ').any(|known| known == word))
+}
+
+/// By a word or by a sign. Unicode has a block for most currency signs, from the euro to bitcoin.
+fn names_currency(text: &str) -> bool {
+    let is_sign = |sign: char| "$¢£¥฿".contains(sign) || ('\u{20a0}'..='\u{20cf}').contains(&sign);
+    has_word(text, CURRENCY_WORDS) || text.chars().chain(text.nfkd()).any(is_sign)
 }
 
 /// Where the parts of a payment are in a row.
@@ -138,7 +157,8 @@ impl Columns {
 
     /// Finds the columns by their headings. Others are ignored.
     fn named(heading: &TableRow, rows: &[TableRow], notices: &Notices) -> Result<Columns, String> {
-        let all = 0..heading.cells.len();
+        let filled = rows.iter().map(|row| row.cells.len()).fold(heading.cells.len(), usize::max);
+        let all = 0..filled.min(heading.width);
         let called =
             |list: &str| all.clone().filter(|column| has_word(heading.cell(*column), list)).collect::<Vec<_>>();
         let holding = |is_such: fn(&str) -> bool| {
@@ -163,7 +183,8 @@ impl Columns {
         let mut numbers = holding(is_numeric);
         if !holding(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some())).is_empty() {
             // The links have amounts, so numbers that are something else do no harm.
-            numbers.retain(|column| !called(OTHER_WORDS).contains(column) && !called(LABEL_WORDS).contains(column));
+            let others = [OTHER_WORDS, CURRENCY_WORDS, LABEL_WORDS].map(called).concat();
+            numbers.retain(|column| !others.contains(column));
             if let Some(column) = numbers.first().filter(|_| amounts.is_empty()) {
                 return Err(format!(
                     "both the links and '{}' may have the amount: rename that column",
@@ -174,7 +195,8 @@ impl Columns {
         let amount = only(if amounts.is_empty() { &numbers } else { &amounts }, "amount")?;
         amount.map_or(Ok(()), |column| check_amount_heading(heading.cell(column), notices))?;
         let is_foreign = |cell: &str| !cell.is_empty() && !cell.eq_ignore_ascii_case("tally");
-        if let Some(column) = called(UNIT_WORDS).into_iter().find(|column| holding(is_foreign).contains(column)) {
+        let foreign = holding(is_foreign);
+        if let Some(column) = called(UNIT_WORDS).into_iter().find(|column| foreign.contains(column)) {
             return Err(format!(
                 "the column '{}' names another unit than TALLY: convert the amounts",
                 heading.cell(column)
@@ -182,8 +204,8 @@ impl Columns {
         }
         let is_free = |column: &usize| *column != address && Some(*column) != amount;
         let label = called(LABEL_WORDS).into_iter().find(is_free).or(Some(2).filter(|third| is_free(third)));
-        let is_in_notches = amount.is_some_and(|column| has_word(heading.cell(column), "notch notches"));
-        Ok(Columns { address, amount, label, is_in_notches, count: heading.cells.len() })
+        let is_in_notches = amount.is_some_and(|column| has_word(heading.cell(column), NOTCH_WORDS));
+        Ok(Columns { address, amount, label, is_in_notches, count: heading.width })
     }
 
     fn amount_in<'a>(&self, row: &'a TableRow) -> &'a str {
@@ -193,15 +215,13 @@ impl Columns {
 
 /// Refuses a heading that may mean another unit or another number. A heading in an unknown language counts if its column is the only one with numbers.
 fn check_amount_heading(heading: &str, notices: &Notices) -> Result<(), String> {
-    let has_sign = heading.contains(|sign: char| "$€£¥₿%#".contains(sign) || sign.is_ascii_digit());
+    let has_sign = heading.contains(|sign: char| "%#".contains(sign) || sign.is_ascii_digit());
     let is_known = |word: &String| has_word(word, AMOUNT_WORDS) || has_word(word, HARMLESS_WORDS);
     let is_clear = match has_word(heading, AMOUNT_WORDS) {
-        true => {
-            words(heading).iter().all(is_known) && !(has_word(heading, "tally") && has_word(heading, "notch notches"))
-        }
+        true => words(heading).iter().all(is_known) && !(has_word(heading, "tally") && has_word(heading, NOTCH_WORDS)),
         false => words(heading).len() == 1 && !has_word(heading, OTHER_WORDS) && !has_word(heading, LABEL_WORDS),
     };
-    if has_sign || !is_clear {
+    if has_sign || names_currency(heading) || !is_clear {
         return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it amount"));
     }
     if !has_word(heading, AMOUNT_WORDS) {
@@ -308,7 +328,8 @@ fn also_wrong(others: &[(usize, String)]) -> String {
     match others.len() {
         0 => String::new(),
         1 => format!(" (line {} is also wrong)", lines[0]),
-        _ => format!(" (lines {} are also wrong)", few(&lines, MAX_NAMED)),
+        2..=MAX_NAMED => format!(" (lines {} are also wrong)", lines.join(", ")),
+        _ => format!(" (lines {} and more are also wrong)", lines[..MAX_NAMED].join(", ")),
     }
 }
 

@@ -2,6 +2,10 @@
 
 pub const SEPARATORS: [char; 3] = [',', ';', '\t'];
 
+/// With these limits, a wrong file takes little memory and time. Empty cells at the end of a row do not count.
+const MAX_COLUMNS: usize = 256;
+const MAX_ROW_BYTES: usize = 64 << 10;
+
 /// Without empty rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Table {
@@ -13,23 +17,26 @@ pub struct Table {
 pub struct TableRow {
     /// The line of the file on which the row begins, from 1.
     pub line: usize,
-    /// Without white space around them.
+    /// Without white space around them, and without the empty ones at the end.
     pub cells: Vec<String>,
+    /// The number of all cells.
+    pub width: usize,
+    bytes: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the quotation mark on line {line} is never closed")]
-pub struct OpenQuote {
-    pub line: usize,
+pub enum TableError {
+    #[error("the quotation mark on line {line} is never closed")]
+    OpenQuote { line: usize },
+    #[error("line {line} is too long for a row of payments: is this the right file?")]
+    LongRow { line: usize },
+    #[error("line {line} has more than {MAX_COLUMNS} columns: is this the right file?")]
+    WideRow { line: usize },
 }
 
-/// Reads a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma in some languages.
-pub fn read_table(text: &str) -> Result<Table, OpenQuote> {
-    read_rows(text, None, usize::MAX)
-}
-
-/// The same up to this many rows. A separator that the table names itself comes before the given one.
-pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result<Table, OpenQuote> {
+/// Reads the first rows of a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma
+/// in some languages. A separator that the table names itself comes before the given one.
+pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result<Table, TableError> {
     // Windows ends lines with two characters, and Excel on a Mac with the first of them alone.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let (separator, text, mut line) = match named_separator(&text) {
@@ -37,7 +44,7 @@ pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result
         None => (separator.unwrap_or_else(|| first_separator(&text)), text.as_str(), 1),
     };
     let mut rows = Vec::new();
-    let mut row = TableRow { line, cells: Vec::new() };
+    let mut row = TableRow { line, ..TableRow::default() };
     let mut cell = String::new();
     let mut opened: Option<usize> = None;
     let mut characters = text.chars().peekable();
@@ -52,33 +59,47 @@ pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result
             _ if opened.is_some() => cell.push(character),
             '"' if cell.trim().is_empty() => opened = Some(line),
             '\n' => {
-                row.end_cell(&mut cell);
-                let ended = std::mem::replace(&mut row, TableRow { line, cells: Vec::new() });
+                row.end_cell(&mut cell)?;
+                let ended = std::mem::replace(&mut row, TableRow { line, ..TableRow::default() });
                 rows.extend(ended.unless_empty());
                 if rows.len() == max_rows {
                     return Ok(Table { separator, rows });
                 }
             }
-            _ if character == separator => row.end_cell(&mut cell),
+            _ if character == separator => row.end_cell(&mut cell)?,
             _ => cell.push(character),
         }
     }
     if let Some(line) = opened {
-        return Err(OpenQuote { line });
+        return Err(TableError::OpenQuote { line });
     }
-    row.end_cell(&mut cell);
+    row.end_cell(&mut cell)?;
     rows.extend(row.unless_empty());
     Ok(Table { separator, rows })
 }
 
 impl TableRow {
-    fn end_cell(&mut self, cell: &mut String) {
-        self.cells.push(cell.trim().to_owned());
+    fn end_cell(&mut self, cell: &mut String) -> Result<(), TableError> {
+        let text = cell.trim();
+        self.width += 1;
+        self.bytes += text.len();
+        if self.bytes > MAX_ROW_BYTES {
+            return Err(TableError::LongRow { line: self.line });
+        }
+
+        if !text.is_empty() {
+            if self.width > MAX_COLUMNS {
+                return Err(TableError::WideRow { line: self.line });
+            }
+            self.cells.resize(self.width - 1, String::new());
+            self.cells.push(text.to_owned());
+        }
         cell.clear();
+        Ok(())
     }
 
     fn unless_empty(self) -> Option<TableRow> {
-        self.cells.iter().any(|cell| !cell.is_empty()).then_some(self)
+        (!self.cells.is_empty()).then_some(self)
     }
 
     /// Empty if the row is shorter.

@@ -3,9 +3,10 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 
-use super::table::{OpenQuote, read_table};
+use super::table::{TableError, read_rows};
 use super::{Payee, parse};
 use crate::payments::plan::{SendAmount, most_recipients};
+use crate::program::Notices;
 
 fn address(number: u8) -> Address {
     Address::new(Params::devnet().address_prefix, LockHash::from_bytes([number; 32]))
@@ -157,6 +158,54 @@ fn no_payment_is_skipped_as_a_title() {
 }
 
 #[test]
+fn a_title_with_another_unit_is_refused() {
+    let anna = address(1);
+    for title in ["All amounts in EUR", "Currency,usd", "Wages (€)", "In ₹", "＄", "All amounts in notches"] {
+        let error = paid(&format!("May\n{title}\naddress,amount\n{anna},600")).unwrap_err();
+        assert!(error.starts_with("line 2: the title '"), "{title}: {error}");
+    }
+
+    for table in [format!("address,notches\n{anna},600"), format!("address,amount\n{anna},600notch")] {
+        assert_eq!(paid(&format!("All amounts in notches\n{table}")), Ok(vec![(600, None)]));
+    }
+}
+
+#[test]
+fn an_earlier_table_is_not_a_title() {
+    for amount in ["5", "max", "\"1,234.50\""] {
+        let error = paid(&format!("name,amount\ncarl,{amount}\n\nrecipient,amount\n{},3", address(1))).unwrap_err();
+        assert!(error.starts_with("line 2: this row has an amount"), "{error}");
+    }
+}
+
+#[test]
+fn the_note_quotes_a_skipped_title() {
+    let text = format!("Wages #3 in Europe,100 %,,\naddress,amount\n{},1", address(1));
+    let notices = Notices::default();
+
+    let (_, notes) = notices.collect(|| parse(&text, &Params::devnet(), &Names::default(), &notices).unwrap());
+    assert_eq!(notes, ["note: line 1 is skipped, because it is above the headings: 'Wages #3 in Europe,100 %'"]);
+}
+
+/// Reading on would end at the open quotation mark.
+#[test]
+fn a_wrong_file_is_not_read_whole() {
+    let payment = format!("{},1\n", address(1));
+    for (text, message) in [
+        (payment.repeat(3_000), "do not fit into one transaction"),
+        ("a\n".repeat(3_000), "10, 11 and more are also wrong)"),
+        ("a,".repeat(300), "line 1 has more than 256 columns"),
+        ("a ".repeat(40_000), "line 1 is too long"),
+    ] {
+        let error = paid(&format!("{text}\n\"")).unwrap_err();
+        assert!(error.contains(message), "{error}");
+    }
+
+    let empty = ",".repeat(16_382);
+    assert_eq!(paid(&format!("address,amount{empty}\n{},1{empty}", address(1))), Ok(vec![(100_000_000, None)]));
+}
+
+#[test]
 fn a_total_is_named_as_one() {
     let anna = address(1);
     for text in [
@@ -180,7 +229,7 @@ fn too_many_recipients_are_refused() {
 }
 
 fn cells(text: &str) -> Vec<(usize, Vec<String>)> {
-    read_table(text).unwrap().rows.into_iter().map(|row| (row.line, row.cells)).collect()
+    read_rows(text, None, usize::MAX).unwrap().rows.into_iter().map(|row| (row.line, row.cells)).collect()
 }
 
 fn row(line: usize, cells: &[&str]) -> (usize, Vec<String>) {
@@ -208,5 +257,5 @@ fn quoted_cells_hold_anything() {
     let expected =
         [row(1, &["a", "1", "rent, \"May\""]), row(2, &["b", "2", "two\nlines"]), row(4, &["c", "3", "5\" pipe"])];
     assert_eq!(cells(text), expected);
-    assert_eq!(read_table("a,1\nb,\"2\nc,3\n"), Err(OpenQuote { line: 2 }));
+    assert_eq!(read_rows("a,1\nb,\"2\nc,3\n", None, usize::MAX), Err(TableError::OpenQuote { line: 2 }));
 }

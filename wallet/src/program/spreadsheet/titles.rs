@@ -3,13 +3,17 @@
 use std::cmp::Reverse;
 
 use tally_primitives::names::Names;
+use tally_primitives::printable::one_line;
 
-use super::table::{SEPARATORS, Table, TableRow, read_rows, read_table};
-use super::{ADDRESS_WORDS, AMOUNT_WORDS, has_word, is_heading};
+use super::table::{SEPARATORS, Table, TableRow, read_rows};
+use super::{ADDRESS_WORDS, AMOUNT_WORDS, NOTCH_WORDS, has_word, is_heading, is_numeric, names_currency};
 use crate::program::Notices;
 
 /// The headings are among this many rows at the top.
 const MAX_TOP_ROWS: usize = 20;
+
+/// A message quotes this many characters of a title.
+const MAX_QUOTED: usize = 80;
 
 /// A shorter word is not an address, even a mistyped one.
 const SHORTEST_ADDRESS: usize = 30;
@@ -17,9 +21,10 @@ const SHORTEST_ADDRESS: usize = 30;
 const TOTAL_WORDS: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme insgesamt totale totaal \
                            somme suma razem итого всего 合计 总计";
 
-/// A table without its titles.
+/// A table, divided at its headings.
 pub struct Sheet {
     pub separator: char,
+    titles: Vec<TableRow>,
     pub heading: Option<TableRow>,
     pub rows: Vec<TableRow>,
 }
@@ -32,34 +37,82 @@ struct Candidate {
 }
 
 impl Sheet {
-    /// Skips the rows above the headings, with a note for each. Fails if one of them may be a payment.
-    pub fn read(text: &str, names: &Names, notices: &Notices) -> Result<Sheet, String> {
-        let usual = read_table(text).map_err(|error| error.to_string())?;
+    /// Stops when it has more than `max_payments` rows below the headings. Fails if a title may be a payment.
+    pub fn read(text: &str, names: &Names, max_payments: usize) -> Result<Sheet, String> {
+        let read = |separator, max_rows| read_rows(text, separator, max_rows).map_err(|error| error.to_string());
+        let usual = read(None, MAX_TOP_ROWS)?;
 
         // A title may contain another separator than the table's.
         let others = SEPARATORS.into_iter().filter(|separator| *separator != usual.separator);
-        let tops: Vec<Table> = others.filter_map(|other| read_rows(text, Some(other), MAX_TOP_ROWS).ok()).collect();
-        let Some(Candidate { separator, index, .. }) = find_heading(&usual, &tops, names) else {
-            return Ok(Sheet { separator: usual.separator, heading: None, rows: usual.rows });
+        let others: Vec<Table> = others.filter_map(|other| read(Some(other), MAX_TOP_ROWS).ok()).collect();
+        let Some(Candidate { separator, index, .. }) = find_heading(&usual, &others, names) else {
+            let Table { separator, rows } = read(None, max_payments + 1)?;
+            return Ok(Sheet { separator, titles: Vec::new(), heading: None, rows });
         };
 
-        let mut titles = match separator == usual.separator {
-            true => usual.rows,
-            false => read_rows(text, Some(separator), usize::MAX).map_err(|error| error.to_string())?.rows,
-        };
-        let rows = titles.split_off(index + 1);
+        let first_payment = index + 1;
+        let mut titles = read(Some(separator), first_payment + max_payments + 1)?.rows;
+        let rows = titles.split_off(first_payment);
         let heading = titles.remove(index);
 
-        if let Some(row) = titles.iter().find(|row| has_recipient(row, names)) {
-            return Err(format!(
-                "line {}: this row names a recipient, but is above the headings of line {}: move it, or remove it",
-                row.line, heading.line
-            ));
+        for (index, row) in titles.iter().enumerate() {
+            if let Some(sign) = sign_of_payment(row, &titles[..index], names) {
+                return Err(format!(
+                    "line {}: this row {sign}, but is above the headings of line {}: move it, or remove it",
+                    row.line, heading.line
+                ));
+            }
         }
-        for row in titles {
-            notices.note(format_args!("line {} is skipped, because it is above the headings", row.line));
+        Ok(Sheet { separator, titles, heading: Some(heading), rows })
+    }
+
+    /// Quotes each title in a note. Fails if one names another unit than that of the amounts.
+    pub fn skip_titles(&self, is_in_notches: bool, notices: &Notices) -> Result<(), String> {
+        for row in &self.titles {
+            if let Some(cell) = row.cells.iter().find(|cell| names_currency(cell)) {
+                return Err(format!(
+                    "line {}: the title '{}' names another currency: convert the amounts to TALLY, and remove it",
+                    row.line,
+                    excerpt(cell)
+                ));
+            }
+            if let Some(cell) = row.cells.iter().find(|cell| !is_in_notches && has_word(cell, NOTCH_WORDS)) {
+                return Err(format!(
+                    "line {}: the title '{}' names notches, but the amounts would be read as TALLY: call their column \
+                     notches, or remove the title",
+                    row.line,
+                    excerpt(cell)
+                ));
+            }
         }
-        Ok(Sheet { separator, heading: Some(heading), rows })
+
+        for row in &self.titles {
+            let title = excerpt(&row.cells.join(&self.separator.to_string()));
+            notices.note(format_args!("line {} is skipped, because it is above the headings: '{title}'", row.line));
+        }
+        Ok(())
+    }
+}
+
+/// Why a row above the headings may be a payment. It may belong to an earlier table, with headings of its own.
+fn sign_of_payment(row: &TableRow, above: &[TableRow], names: &Names) -> Option<&'static str> {
+    if has_recipient(row, names) {
+        return Some("names a recipient");
+    }
+
+    // Separators of thousands do not matter here.
+    let is_amount = |cell: &str| is_numeric(cell) || is_numeric(&cell.replace([',', '.', ' ', '\''], ""));
+    let is_called_amount = |column| above.iter().any(|heading| has_word(heading.cell(column), AMOUNT_WORDS));
+    (0..row.cells.len())
+        .any(|column| is_amount(row.cell(column)) && is_called_amount(column))
+        .then_some("has an amount")
+}
+
+/// The start of a text, safe to print.
+fn excerpt(text: &str) -> String {
+    match text.char_indices().nth(MAX_QUOTED) {
+        Some((end, _)) => format!("{}...", one_line(&text[..end])),
+        None => one_line(text),
     }
 }
 
@@ -68,7 +121,7 @@ impl Sheet {
 fn find_heading(usual: &Table, others: &[Table], names: &Names) -> Option<Candidate> {
     let mut candidates = Vec::new();
     for table in [usual].into_iter().chain(others) {
-        for (index, row) in table.rows.iter().enumerate().take(MAX_TOP_ROWS) {
+        for (index, row) in table.rows.iter().enumerate() {
             let is_first = index == 0 && table.separator == usual.separator;
             // Somebody may be called like a heading, such as `Name`.
             let may_be_payment = if is_first { is_name(row.cell(0), names) } else { has_recipient(row, names) };
