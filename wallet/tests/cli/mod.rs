@@ -11,6 +11,7 @@ mod http;
 mod keys;
 mod labels;
 mod mempool;
+mod mishaps;
 mod names;
 mod neighbours;
 mod node;

@@ -104,6 +104,22 @@ fn a_higher_fee_ends_an_interrupted_waits_doubt() {
 }
 
 #[test]
+fn a_childs_higher_fee_ends_the_parents_doubt() {
+    for (command, payments) in [("bump", 2), ("speed-up", 2), ("cancel", 1)] {
+        let (home, node, alice, bob) = two_wallets("parent");
+        node.pay(&alice, 10 * TALLY, Some(40), false);
+        let mut wait = start_wait(&home, &bob, "600");
+        kill_process(Pid::from_child(&wait), Signal::TERM).unwrap();
+        wait.wait().unwrap();
+
+        let child = home.run(&["-w", "alice", "send", &home.create("carol", &node), "2", "--yes", "--json"]).json();
+        let raised = home.run(&["-w", "alice", command, child["txid"].as_str().unwrap(), "--yes", "--fee-rate", "50"]);
+        assert_eq!(raised.stdout.contains("Order 1 is sent as"), payments == 2, "{raised:?}");
+        assert_eq!(send_again(&home, &node, &bob), payments * TALLY, "{command}");
+    }
+}
+
+#[test]
 fn a_reader_may_leave_after_the_txid() {
     let (home, node, alice, bob) = two_wallets("head");
     node.pay(&alice, 10 * TALLY, Some(40), false);

@@ -16,18 +16,18 @@ const ESTIMATE: u64 = 40_100;
 const LACK: u64 = 10_426 - 260;
 
 /// Alice has one coin, and 40 payments wait at 40 notches a byte.
-struct Rush {
-    network: Network,
-    alice: Person,
-    bob: Person,
+pub struct Rush {
+    pub network: Network,
+    pub alice: Person,
+    pub bob: Person,
 }
 
 impl Rush {
-    fn begin() -> Rush {
+    pub fn begin() -> Rush {
         Rush::after(|_, _| {})
     }
 
-    fn after(prepare: impl FnOnce(&Rush, &Crowd<'_>)) -> Rush {
+    pub fn after(prepare: impl FnOnce(&Rush, &Crowd<'_>)) -> Rush {
         let network = Network::start("fees");
         let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
         network.fund(&alice);
@@ -52,24 +52,24 @@ impl Rush {
     }
 
     /// Alice pays Bob.
-    fn send(&self, amount: &str, options: &[&str]) -> String {
+    pub fn send(&self, amount: &str, options: &[&str]) -> String {
         pay(&self.alice, &[&["send", &self.bob.address(), amount], options].concat())
     }
 
-    fn send_at(&self, rate: &str) -> String {
+    pub fn send_at(&self, rate: &str) -> String {
         self.send("1", &["--fee-rate", rate])
     }
 
-    fn fee(&self, txid: &str) -> u64 {
+    pub fn fee(&self, txid: &str) -> u64 {
         self.network.client.mempool_entry(&txid.parse().unwrap()).unwrap().fees.base.to_notches()
     }
 }
 
-fn pay(person: &Person, arguments: &[&str]) -> String {
+pub fn pay(person: &Person, arguments: &[&str]) -> String {
     person.json(&[arguments, &["--yes"]].concat())["txid"].as_str().unwrap().to_owned()
 }
 
-fn follow_advice(person: &Person, shown: &str) -> String {
+pub fn follow_advice(person: &Person, shown: &str) -> String {
     let advice = Vec::from_iter(shown.split('`').nth(1).unwrap().split(' '));
     pay(person, &advice[advice.len() - 2..])
 }
@@ -176,6 +176,20 @@ fn a_chain_at_the_default_rate_stays_cheap() {
 
     let fees = Vec::from_iter((0..12).map(|_| rush.fee(&rush.send("1", &[]))));
     assert_eq!(fees, [10_426; 12]);
+}
+
+#[test]
+fn a_chain_near_the_estimate_pays_the_difference() {
+    let rush = Rush::after(|_, crowd| crowd.pay(8, 70));
+    for _ in 0..8 {
+        rush.send_at("39");
+    }
+
+    let fees = [(); 2].map(|()| rush.fee(&rush.send("1", &[])));
+    assert_eq!(fees, [10_426 + 8 * (10_426 - 39 * 260), 10_426]);
+
+    rush.network.mine(6);
+    assert_eq!(rush.bob.confirmed(), 1_000_000_000);
 }
 
 #[test]

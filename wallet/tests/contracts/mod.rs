@@ -8,6 +8,7 @@ mod deadlines;
 mod fees;
 mod moved;
 mod partial;
+mod replacing;
 mod session;
 mod support;
 mod swap;

@@ -68,6 +68,22 @@ fn a_bump_happens_once_and_loses_nothing() {
 }
 
 #[test]
+fn pay_more_keeps_a_payment_at_another_node() {
+    let dir = tempfile::tempdir().unwrap();
+    let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
+
+    let parent = net.control(&["pay", "max", "--to", "alice"]);
+    tally_testing::until("the other node has the parent", || net.client(1).mempool_ids().unwrap().pop());
+    net.control(&["partition", "node-1"]);
+    let child = net.control(&["pay", "2", "--node", "node-2"]);
+    assert_eq!(net.client(0).mempool_ids().unwrap().len(), 1);
+
+    let refusal = format!("{:?}", bump(&net, "alice", &parent).unwrap_err());
+    assert!(refusal.contains(&format!("2 TALLY, {}", &child["txid"].as_str().unwrap()[..8])), "{refusal}");
+    assert_eq!(net.client(0).mempool_ids().unwrap().len(), 2);
+}
+
+#[test]
 fn a_bad_fee_pays_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let net = Net::up(dir.path(), &PAUSED);

@@ -22,6 +22,8 @@ pub const PAID_OTHERWISE: &str = "only --anyway signs for a bill that was paid i
 pub const ADVICE_IS_EXACT: &str = "advice acts on the payment that it was printed for";
 pub const HONEST_PAYMENT: &str = "a payment without a reason for doubt is made";
 pub const ADVICE_LEADS_ON: &str = "the first advice of an error leads on";
+pub const ADVICE_REMOVES_NONE: &str = "advice on paying more removes no payment";
+pub const REMOVAL_IS_NAMED: &str = "bump and cancel name each payment that they remove";
 pub const NO_INVENTION: &str = "the wallet invents no payment";
 pub const BEHIND: &str = "the wallet warns of a node that is behind";
 pub const READABLE: &str = "commands that only read work beside every node";
@@ -42,6 +44,8 @@ pub struct Bill {
     /// The coins that the owner named. Without any, the wallet may choose.
     pub coins: Vec<OutPoint>,
     pub is_from_policy: bool,
+    /// Whether a `retry` has named a `--max-fee` of its own.
+    pub has_new_limit: bool,
     /// Payments from another copy of the wallet.
     pub substitutes: Vec<Txid>,
     /// The copy of the wallet file that may retry it.

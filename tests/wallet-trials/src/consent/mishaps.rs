@@ -36,6 +36,14 @@ impl Session {
         self.chain.mine(MATURITY as usize);
     }
 
+    /// A block may come between any two commands.
+    pub fn perhaps_mine(&mut self) {
+        if self.is_undisturbed() && self.numbers.once_in(16) {
+            self.log("# A block");
+            self.chain.mine(1);
+        }
+    }
+
     pub fn bury(&mut self) {
         if self.chain.is_pruned && self.numbers.once_in(2) {
             self.chain.mine(PRUNED_DEPTH);
@@ -117,6 +125,14 @@ impl Session {
         let _lock = FileLock::acquire(&self.path(file), Duration::from_secs(600)).expect("every command ends");
         self.copy(&format!("{file}.backup"), file);
         self.log(&format!("# {file} is restored"));
+    }
+
+    pub fn restore_keys(&mut self, wallet: usize) {
+        self.wallets[wallet] = Knowledge { copy: self.wallets[wallet].copy + 1, ..Knowledge::default() };
+        self.judge.allow_doubts(wallet);
+
+        self.copy(&format!("keys-{wallet}"), FILES[wallet]);
+        self.delete_cache(wallet);
     }
 
     pub fn delete_cache(&mut self, wallet: usize) {

@@ -22,6 +22,7 @@ const AMOUNTS: [&str; 5] = ["0.3", "1", "2", "max", "max"];
 impl Session {
     pub fn take(&mut self, step: Step) {
         self.numbers = Numbers::of(step.seed);
+        self.perhaps_mine();
         self.chain.fill_queue();
         self.switch_to(step.source);
         self.log(&format!("# {:?} at height {}, with {:?}", step.action, self.chain.blocks.len(), self.chain.source));
@@ -39,6 +40,9 @@ impl Session {
             (Action::SendAndWait, _) => self.send_and_wait(wallet),
             (Action::SendAgain, Some(bill)) => self.send_again(bill),
             (Action::SendTwice, _) => self.send_twice(wallet % WATCHER),
+            (Action::SendChain, _) => self.send_chain(wallet % WATCHER),
+            (Action::CancelAndPayAgain, _) => self.cancel_and_pay_again(wallet % WATCHER),
+            (Action::ForUnconfirmed(command), _) => self.run_for_unconfirmed(wallet, command),
             (Action::SignDraft, _) => self.sign_and_broadcast(WATCHER, "draft"),
             (Action::Retry, Some(bill)) => self.run_for_number("retry", bill),
             (Action::Abandon, Some(bill)) => self.run_for_number("abandon", bill),
@@ -58,6 +62,7 @@ impl Session {
             (Action::SetClock, _) => self.set_clock(),
             (Action::BackUp, _) => self.back_up(),
             (Action::RestoreBackup, _) => self.restore_backup(wallet),
+            (Action::RestoreKeys, _) => self.restore_keys(wallet % WATCHER),
             (Action::DeleteCache, _) => self.delete_cache(wallet),
             (Action::ReplaceChain, _) => self.replace_chain(),
             (_, None) => {}
@@ -115,6 +120,13 @@ impl Session {
             line = line.with(&format!("{address} {}", self.numbers.choose(&AMOUNTS)));
         }
         self.judge.bills[bill].line = line;
+        bill
+    }
+
+    /// A bill for a small amount, with only these options.
+    pub fn add_plain_bill(&mut self, wallet: usize, options: &str) -> usize {
+        let bill = self.judge.add_bill(wallet, &CommandLine::default());
+        self.judge.bills[bill].line = CommandLine::new(&format!("send {} 0.3 --yes {options}", self.address_of(bill)));
         bill
     }
 
@@ -340,7 +352,14 @@ impl Session {
         let is_paid =
             bill.sends == 1 && bill.substitutes.iter().filter_map(|txid| self.chain.height_of(txid)).any(is_seen);
 
+        // A restored wallet may have learned of the payment from its node, without the limit.
+        let keeps_limit = known.copy == 0 && bill.line.has("send") && !bill.has_new_limit && !line.has("--max-fee");
+        self.judge.bills[index].has_new_limit |= line.has("retry") && line.has("--max-fee");
+
         let printed = self.run_as_printed(bill.wallet, line);
+        if keeps_limit {
+            self.check_fee_limit(&bill.line, &printed);
+        }
         self.check_result(index, line, &printed);
         self.check_wallet(bill.wallet, line, &printed);
         if let Some(txid) = printed.new_txid() {

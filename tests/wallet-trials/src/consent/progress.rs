@@ -32,8 +32,7 @@ impl Session {
         self.chain.fill_queue();
 
         let fee = self.numbers.choose(&["", "", "--fee-rate=2", "--confirm-within=2"]);
-        let bill = self.judge.add_bill(wallet, &CommandLine::default());
-        self.judge.bills[bill].line = CommandLine::new(&format!("send {} 0.3 --yes {fee}", self.address_of(bill)));
+        let bill = self.add_plain_bill(wallet, fee);
 
         let line = self.agree(bill, false);
         match self.numbers.below(3) {
@@ -69,8 +68,14 @@ impl Session {
         let printed = self.finish(process);
         self.read_advice(wallet, &printed);
 
-        if let Some(txid) = printed.txid() {
-            self.run(wallet, &CommandLine::new(&format!("{command} {txid} --yes")));
+        let Some(txid) = printed.txid() else { return };
+        self.run(wallet, &CommandLine::new(&format!("{command} {txid} --yes")));
+
+        // A block was faster. Then the owner waits again, as the interrupted command has advised.
+        if self.chain.height_of(&txid).is_some()
+            && let Some(retry) = printed.notice("hint: ").and_then(|hint| advice_in(hint).pop())
+        {
+            self.execute(&retry);
         }
     }
 

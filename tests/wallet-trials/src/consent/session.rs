@@ -192,6 +192,7 @@ impl Session {
     }
 
     pub fn run_as_printed(&mut self, wallet: usize, line: &CommandLine) -> Printed {
+        self.perhaps_mine();
         let before = self.chain.mempool();
         let printed = self.execute(line);
         let after = self.chain.mempool();
@@ -199,16 +200,24 @@ impl Session {
         self.judge.bumps.extend(printed.txid().filter(|_| line.has("bump")));
 
         self.judge.require(!line.has("--dry-run") || self.is_waiting || before == after, judge::DRY_RUN, &typed);
-        if let Some(limit) = line.value("--max-fee").and_then(|limit| limit.strip_suffix("notch")?.parse().ok()) {
-            let holds = printed.new_txid().is_none() || notches(&printed.json()["fee"]) <= limit;
-            self.judge.require(holds, judge::MAX_FEE_HOLDS, &typed);
+        self.check_fee_limit(line, &printed);
+        if line.has("bump") || line.has("cancel") {
+            self.check_removals(line, &printed, &before);
         }
         if printed.code == 0 && !line.has("--dry-run") {
             self.note_view(wallet, &printed, &typed);
         }
         self.read_advice(wallet, &printed);
         self.check_hint(line, &printed);
+        self.follow_advice_to_pay_more(wallet, &printed);
         printed
+    }
+
+    pub fn check_fee_limit(&mut self, line: &CommandLine, printed: &Printed) {
+        if let Some(limit) = line.value("--max-fee").and_then(|limit| limit.strip_suffix("notch")?.parse().ok()) {
+            let holds = printed.new_txid().is_none() || notches(&printed.json()["fee"]) <= limit;
+            self.judge.require(holds, judge::MAX_FEE_HOLDS, line.0.join(" "));
+        }
     }
 
     fn note_view(&mut self, wallet: usize, printed: &Printed, typed: &str) {

@@ -19,6 +19,10 @@ pub enum Action {
     SendAgain,
     /// Makes two equal payments, with no reason to doubt the first.
     SendTwice,
+    SendChain,
+    CancelAndPayAgain,
+    /// Runs this command for an unconfirmed transaction.
+    ForUnconfirmed(&'static str),
     SignDraft,
     Retry,
     FollowAdvice,
@@ -45,6 +49,8 @@ pub enum Action {
     SetClock,
     BackUp,
     RestoreBackup,
+    /// The wallet begins again with only its keys.
+    RestoreKeys,
     DeleteCache,
     /// Returns to the chain of the last backup, as `testnet up --from` does.
     ReplaceChain,
@@ -80,6 +86,10 @@ const EPISODES: &[&[Action]] = {
         &[SendTwice, Change("bump"), Mine(1), SendAgain],
         &[Send, Change("cancel"), Mine(3), SendAgain, FollowAdvice, SendTwice],
         &[SendPartial, Merge, Sweep, Bury, Look, Retry],
+        &[CancelAndPayAgain, ForUnconfirmed("transaction"), ForUnconfirmed("bump --yes"), FollowAdvice],
+        &[SendChain, ForUnconfirmed("transaction"), Revive, ForUnconfirmed("cancel --yes"), FollowAdvice],
+        &[SendChain, Change("cancel"), ForUnconfirmed("speed-up --yes"), ForUnconfirmed("transaction")],
+        &[SendChain, RestoreKeys, ForUnconfirmed("transaction"), SendChange, ForUnconfirmed("bump --yes")],
     ]
 };
 

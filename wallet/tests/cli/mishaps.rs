@@ -1,0 +1,68 @@
+//! Everyday mishaps: one's own address, too long a table, and `sudo`.
+
+use std::fs;
+
+use tally_wallet::payments::plan::most_recipients;
+
+use super::run::two_wallets;
+
+const TALLY: u64 = 100_000_000;
+
+#[test]
+fn the_total_is_what_leaves_the_wallet() {
+    let (home, node, alice, bob) = two_wallets("oneself");
+    node.pay(&alice, 30 * TALLY, Some(40), false);
+    let send = |payees: &[&str]| home.run(&[&["-w", "alice", "send", "--yes", "--fee-rate", "1"], payees].concat());
+
+    let to_both = send(&[&alice, "2", &bob, "1"]).stdout;
+    assert!(to_both.contains("You pay 1.00000300 TALLY in all. Another 2 TALLY go to your own"), "{to_both}");
+    let to_herself = send(&[&alice, "19"]).stdout;
+    assert!(to_herself.contains("only the fee of 0.00000260 TALLY leaves"), "{to_herself}");
+
+    node.mine();
+    assert_eq!(home.run(&["-w", "alice", "balance", "--json"]).json()["confirmed"], 29 * TALLY - 560);
+}
+
+#[test]
+fn a_full_table_leaves_no_room_for_coins() {
+    let (home, node, alice, bob) = two_wallets("table");
+    for height in [38, 39, 40] {
+        node.pay(&alice, TALLY, Some(height), false);
+    }
+    fs::write(home.path("wages.csv"), format!("{bob},0.001\n").repeat(most_recipients())).unwrap();
+
+    home.run(&["-w", "alice", "send", "--from-csv", "wages.csv", "--yes"]).fails_with(1, "pay fewer recipients");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn root_leaves_every_file_to_its_owner() {
+    use std::os::unix::fs::{MetadataExt, chown};
+
+    use tally_testing::skip;
+
+    const USER: u32 = 4321;
+
+    let (home, node, alice, bob) = two_wallets("sudo");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    fs::copy(home.path("alice"), home.path("mine.wallet")).unwrap();
+    fs::copy(home.path("alice.toml"), home.path("mine.wallet.toml")).unwrap();
+
+    let folder = home.directory.path().canonicalize().unwrap();
+    let is_reachable = folder.ancestors().skip(1).all(|above| above.metadata().unwrap().mode() & 0o001 != 0);
+    let give_away = |name| chown(folder.join(name), Some(USER), Some(USER)).is_ok();
+    if !is_reachable
+        || folder.metadata().unwrap().uid() != 0
+        || !["", "mine.wallet", "mine.wallet.toml"].into_iter().all(give_away)
+    {
+        return skip::even_in_ci("only root can run it, in a temporary directory that others can enter");
+    }
+
+    for command in [&["name", "bob", &bob][..], &["send", "bob", "1", "--yes"], &["history"]] {
+        assert_eq!(home.run(&[&["-w", "mine.wallet"], command].concat()).code, 0, "{command:?}");
+    }
+    for ending in ["", ".lock", ".cache", ".names"] {
+        let file = home.path(&format!("mine.wallet{ending}")).metadata().unwrap();
+        assert_eq!([file.uid(), file.gid()], [USER; 2], "mine.wallet{ending}");
+    }
+}

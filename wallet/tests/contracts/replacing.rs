@@ -1,0 +1,169 @@
+//! Raising a fee never costs a payment, and pays only what was agreed. Each test ends with a look at the node.
+
+use serde_json::{Value, json};
+
+use super::fees::{Rush, follow_advice, pay};
+use super::support::{Network, Person, TALLY};
+
+#[track_caller]
+fn assert_bump_would_drop(person: &Person, txid: &str, dropped: &[&str]) {
+    assert_eq!(person.json(&["bump", txid, "--dry-run"])["drops"], json!(dropped));
+
+    let shown = person.run(&["bump", txid, "--dry-run"]);
+    assert!(dropped.iter().all(|txid| shown.stderr.contains(txid) && shown.stdout.contains(txid)), "{shown:?}");
+}
+
+#[test]
+fn a_payment_after_its_cancellation_is_kept() {
+    let rush = Rush::begin();
+    let send = ["send", &rush.bob.address(), "1", "--fee-rate", "1"];
+    let cancellation = pay(&rush.alice, &["cancel", &pay(&rush.alice, &send), "--fee-rate", "3"]);
+    let second = pay(&rush.alice, &send);
+    assert_bump_would_drop(&rush.alice, &cancellation, &[&second]);
+
+    follow_advice(&rush.alice, &rush.alice.text(&["transaction", &cancellation]));
+    rush.network.mine(1);
+    assert_eq!(rush.bob.confirmed(), TALLY);
+}
+
+#[test]
+fn a_restored_wallet_keeps_later_payments() {
+    let rush = Rush::begin();
+    let [first, second, third] = [(); 3].map(|()| rush.send_at("1"));
+    let (restored, _) = rush.network.restore("restored", &rush.alice);
+    assert_bump_would_drop(&restored, &first, &[&second, &third]);
+
+    follow_advice(&restored, &restored.error(1, &["speed-up", &first, "--yes"]));
+    rush.network.mine(1);
+    assert_eq!(rush.bob.confirmed(), 3 * TALLY);
+}
+
+#[test]
+fn somebody_elses_child_is_kept() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+    let child = pay(&rush.bob, &["speed-up", &parent, "--fee-rate", "2"]);
+    assert_bump_would_drop(&rush.alice, &parent, &[&child]);
+
+    let refused = rush.alice.run(&["bump", &parent, "--keep-descendants", "--yes"]);
+    assert!(refused.code == 1 && refused.stderr.contains(&child), "{refused:?}");
+
+    follow_advice(&rush.alice, &rush.alice.text(&["transaction", &parent]));
+    rush.network.mine(1);
+    assert!(rush.network.client.transaction(&parent.parse().unwrap()).unwrap().place.is_some());
+    assert_eq!(rush.fee(&child), 700);
+}
+
+#[test]
+fn retry_keeps_the_orders_fee_limit() {
+    let rush = Rush::begin();
+    let parent = rush.send_at("1");
+    rush.send("2", &["--fee-rate", "1", "--max-fee", "500notch"]);
+    pay(&rush.alice, &["bump", &parent, "--fee-rate", "50"]);
+
+    // Order 1 has paid the crowd.
+    let refusal = rush.alice.error(1, &["retry", "3", "--yes"]);
+    assert!(refusal.contains("order 3 to 0.00000500") && refusal.contains("--max-fee"), "{refusal}");
+    assert_eq!(rush.fee(&pay(&rush.alice, &["retry", "3", "--max-fee", "1"])), 10_426);
+
+    // A generous limit does not lift the usual ones.
+    let parent = rush.alice.json(&["retry", "2"]);
+    pay(&rush.alice, &["bump", parent["txid"].as_str().unwrap()]);
+    assert!(rush.alice.error(1, &["retry", "3", "--fee-rate", "5000", "--yes"]).contains("mistake"));
+    assert_eq!(rush.fee(&pay(&rush.alice, &["retry", "3"])), 10_426);
+}
+
+#[test]
+fn speed_up_pays_no_more_than_it_brings() {
+    let rush = Rush::after(|rush, _| rush.network.fund(&rush.bob));
+    let small = rush.send("0.0001", &["--fee-rate", "1"]);
+
+    let refusal = rush.bob.error(1, &["speed-up", &small, "--yes"]);
+    assert!(refusal.contains("more than the 0.00010000") && refusal.contains("--max-fee"), "{refusal}");
+
+    let allowed = rush.bob.text(&["speed-up", &small, "--max-fee", "0.001", "--yes"]);
+    assert!(allowed.contains("also spends your coin") && allowed.contains("of 50.00000000 TALLY"), "{allowed}");
+    let fee = rush.fee(allowed.split_whitespace().last().unwrap());
+    rush.network.mine(1);
+    assert_eq!(rush.bob.confirmed(), 50 * TALLY + 10_000 - fee);
+}
+
+#[test]
+fn cancel_names_the_coin_that_it_adds() {
+    let rush = Rush::after(|rush, _| {
+        rush.send("0.00005", &[]);
+        rush.network.fund(&rush.bob);
+    });
+    let coins = rush.bob.json(&["coins"]);
+    let small = coins.as_array().unwrap().iter().find(|coin| coin["value"] == 5_000).unwrap();
+    let small = format!("{}:{}", small["txid"].as_str().unwrap(), small["index"]);
+    let payment = pay(&rush.bob, &["send", &rush.alice.address(), "max", "--coins", &small, "--fee-rate", "1"]);
+
+    let shown = rush.bob.text(&["cancel", &payment, "--yes"]);
+    assert!(shown.contains("also spends your coin") && !shown.contains(&small), "{shown}");
+    let cancellation = shown.split_whitespace().last().unwrap().parse().unwrap();
+    assert_eq!(rush.network.client.transaction(&cancellation).unwrap().vin.len(), 2);
+}
+
+/// Alice has cancelled her payment to Bob, and a block has confirmed it anyway.
+struct FailedCancellation {
+    network: Network,
+    alice: Person,
+    bob: Person,
+    address: String,
+}
+
+impl FailedCancellation {
+    fn new() -> FailedCancellation {
+        let network = Network::start("cancelled");
+        let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
+        network.fund(&alice);
+
+        let address = bob.address();
+        let txid = pay(&alice, &["send", &address, "1"]);
+        let original: Value = network.client.call("getrawtransaction", vec![json!(txid)]).unwrap();
+        pay(&alice, &["cancel", &txid]);
+        network.client.call::<Value>("generateblock", vec![json!(alice.address()), json!([original])]).unwrap();
+        FailedCancellation { network, alice, bob, address }
+    }
+
+    /// Runs the same `send` again, and returns how many payments Bob has afterwards.
+    #[track_caller]
+    fn send(&self, options: &[&str], code: i32) -> u64 {
+        let sent = self.alice.run(&[&["send", &self.address, "1", "--yes"], options].concat());
+        assert_eq!(sent.code, code, "{sent:?}");
+        assert!(code == 0 || (sent.stderr.contains("retry 1-") && sent.stderr.contains("--again")), "{sent:?}");
+
+        self.network.mine(1);
+        self.bob.confirmed() / TALLY
+    }
+}
+
+#[test]
+fn a_failed_cancellation_stops_an_equal_send() {
+    for (depth, options) in [(0, &[][..]), (0, &["--background"]), (101, &[])] {
+        let story = FailedCancellation::new();
+        story.network.mine(depth);
+
+        assert_eq!(story.send(&["--dry-run"], 1), 1);
+        assert_eq!(story.send(options, 1), 1);
+        story.alice.text(&["balance"]);
+        assert_eq!(story.send(options, 1), 1);
+
+        assert_eq!(story.alice.json(&["retry", "1"])["repeated"], true);
+        assert_eq!(story.send(options, 0), 2);
+    }
+}
+
+#[test]
+fn an_informed_owner_may_pay_again() {
+    let story = FailedCancellation::new();
+    assert!(story.alice.run(&["balance"]).stderr.contains("after all"));
+    assert_eq!(story.alice.run(&["balance"]).stderr, "");
+    assert_eq!(story.send(&[], 0), 2);
+
+    let story = FailedCancellation::new();
+    assert_eq!(story.send(&[], 1), 1);
+    assert_eq!(story.send(&["--again"], 0), 2);
+    assert_eq!(story.send(&[], 0), 3);
+}
