@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Transaction};
 
 use super::lookup::lock_of;
 use super::{OnlineWallet, Result, SyncedState, Wallet};
-use crate::ledger::saturating_sum;
+use crate::ledger::{saturating_sum, spends};
 use crate::orders::{Attempt, Fate, Order, OrderId, Place, Review};
 use crate::sources::{Nodes, unless_refused};
 
@@ -85,6 +85,14 @@ impl Removal {
     pub fn payments(&self) -> Vec<Txid> {
         self.transactions.iter().rev().filter(|removed| removed.payer.is_some()).map(|removed| removed.txid).collect()
     }
+}
+
+/// The attempts in the mempool that spend a coin of a new transaction. A `send` from a policy may take the coins of the
+/// payment that it repeats.
+pub fn replaced_by(synced: &SyncedState, new: &Transaction) -> Vec<Txid> {
+    let attempts = synced.book().attempts().map(|attempt| attempt.txid);
+    let waiting = attempts.filter(|txid| synced.view().places.get(txid) == Some(&Place::Mempool));
+    waiting.filter(|txid| synced.book().graph().inputs(txid).any(|coin| spends(new, coin))).collect()
 }
 
 /// A depth-first search for descendants.
@@ -170,8 +178,9 @@ impl Remedy {
     pub fn find(online: &mut OnlineWallet, synced: &SyncedState, slow: Txid) -> Result<Option<Remedy>> {
         let descendants = Removal::by_bump(online, synced, slow)?.transactions;
         let is_candidate = |removed: &&Removed| match attempt_of(synced, removed.txid) {
+            Some(_) if synced.view().has(&removed.txid) => true,
             // An unsent transfer need not be kept, and the owner may no longer want a draft or a paused payment.
-            Some(attempt) => synced.view().has(&attempt.txid) || (removed.payer.is_some() && attempt.is_expected()),
+            Some(attempt) => removed.payer.is_some() && attempt.is_expected() && synced.node_has_parents(&attempt.txid),
             None => removed.payer != Some(Payer::Stranger),
         };
 

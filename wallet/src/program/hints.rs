@@ -93,6 +93,10 @@ impl ProgramError {
                 };
                 format!("to pay more, run {}", quoted(command))
             }
+            ProgramError::NoFreeOutput { source: WaitingError::SpentByUnsent { .. }, .. } => {
+                "the wallet sends both again until a node accepts them, and `wallet orders` shows their status"
+                    .to_owned()
+            }
             _ => return None,
         };
         Some(Hint::new(text))

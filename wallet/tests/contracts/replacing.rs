@@ -55,6 +55,20 @@ fn somebody_elses_child_is_kept() {
 }
 
 #[test]
+fn cancel_names_payments_that_the_node_lacks() {
+    let mut rush = Rush::begin();
+    let [_, second, third] = ["1", "2", "3"].map(|amount| rush.send(amount, &[]));
+    rush.network.restart();
+    let place = rush.network.place();
+    let run = |person: &Person, words: &[&str]| person.json(&[words, &place.each_ref().map(String::as_str)].concat());
+
+    assert_eq!(run(&rush.alice, &["cancel", &second, "--yes"])["drops"], json!([third]));
+    run(&rush.alice, &["retry", "4", "--yes"]);
+    rush.network.mine(1);
+    assert_eq!(run(&rush.bob, &["balance"])["confirmed"], 4 * TALLY);
+}
+
+#[test]
 fn retry_keeps_the_orders_fee_limit() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");

@@ -108,6 +108,13 @@ impl SyncedState {
         self.view.is_confirmed(txid) || wallet.chain.ledger.records().any(|record| record.txid == *txid)
     }
 
+    /// A node accepts the replacement of an attempt only if it has the transactions that the attempt spends from.
+    pub fn node_has_parents(&self, attempt: &Txid) -> bool {
+        let graph = self.book.graph();
+        self.view.has(attempt)
+            || graph.inputs(attempt).all(|coin| self.view.has(&coin.txid) || !graph.contains(&coin.txid))
+    }
+
     /// The payment of this attempt's order that the wallet wants confirmed. It may have a higher fee.
     pub fn planned_version(&self, txid: &Txid) -> Option<&Transaction> {
         let review = self.review();

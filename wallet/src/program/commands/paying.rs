@@ -19,7 +19,7 @@ use crate::orders::{Circumstances, Command, Order, OrderError, OrderId, Receipt,
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
-use crate::payments::removal::{Payer, Removal, Removed};
+use crate::payments::removal::{Payer, Removal, Removed, replaced_by};
 use crate::payments::replacement::Replaceable;
 use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError, list_txids};
 use crate::policies::UnixTime;
@@ -43,8 +43,6 @@ pub(super) struct Draft {
     pub summary: String,
     pub question: &'static str,
     pub replaces: Option<Txid>,
-    /// What disappears together with that transaction.
-    pub removal: Removal,
     pub label: Option<Label>,
     /// What is stored together with the attempt.
     pub notes: ChangeSet,
@@ -62,28 +60,15 @@ impl Draft {
             signer: None,
             missing: None,
             replaces: None,
-            removal: Removal::default(),
             label: None,
             notes: ChangeSet::default(),
         }
     }
 
-    /// Makes this the replacement of a payment, with the keys for its coins. The summary names what else it removes.
-    pub fn replacing(mut self, original: Replaceable, session: &mut Session<'_>) -> Result<Draft> {
+    /// Makes this the replacement of a payment, with the keys for its coins.
+    pub fn replacing(self, original: Replaceable) -> Draft {
         let Replaceable { payment, spendable, .. } = original;
-        let coins = self.payment.spent.iter().map(|coin| coin.outpoint).collect();
-        let removal = Removal::find(&mut session.online, &session.synced, &[payment.txid], &coins)?;
-
-        for txid in removal.payments() {
-            self.summary.push_str(&format!("\nThis also removes the payment {txid}."));
-        }
-        Ok(Draft {
-            signer: spendable.signer,
-            missing: spendable.missing,
-            replaces: Some(payment.txid),
-            removal,
-            ..self
-        })
+        Draft { signer: spendable.signer, missing: spendable.missing, replaces: Some(payment.txid), ..self }
     }
 }
 
@@ -147,10 +132,9 @@ impl<'a> Session<'a> {
             left,
             signer,
             missing,
-            summary,
+            mut summary,
             question,
             replaces,
-            removal,
             label,
             notes,
         } = draft;
@@ -165,14 +149,20 @@ impl<'a> Session<'a> {
         let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
         let txid = transaction.txid();
 
+        let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &transaction), |old| vec![old]);
+        let coins = payment.spent.iter().map(|coin| coin.outpoint).collect();
+        let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
+
         let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
         let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, circumstances)?;
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
-        warn_of_drops(self.context, &self.synced, &removal, replaces.as_slice())?;
+        warn_of_drops(self.context, &self.synced, &removal, &replaced)?;
         let drops = removal.payments();
+        summary.extend(drops.iter().map(|txid| format!("\nThis also removes the payment {txid}.")));
+
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
@@ -240,7 +230,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Warns about each payment that a replacement removes. The book has the replacement already.
+/// Warns about each payment that a replacement removes.
 pub(super) fn warn_of_drops(
     context: &Context,
     synced: &SyncedState,

@@ -10,7 +10,7 @@ use super::{FeeBumpArgs, urgent_pricing};
 use crate::ledger::saturating_sum;
 use crate::orders::Command;
 use crate::payments::pricing::PricedPayment;
-use crate::payments::removal::Removal;
+use crate::payments::removal::{Remedy, Removal};
 use crate::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
 use crate::payments::{WaitingError, history};
 use crate::program::commands::Printed;
@@ -92,13 +92,13 @@ fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> R
 
     let order = original.order;
     let command = if original.is_cancellation { Command::Cancel(order) } else { Command::Bump(order) };
-    Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original, session)
+    Ok(Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original))
 }
 
 /// The result of `--keep-descendants`, if there are some.
 #[derive(Serialize)]
 struct Refusal {
-    /// A descendant without children. A higher fee for it counts for its ancestors too.
+    /// The last descendant, if possible one of this wallet. A higher fee for it counts for its ancestors too.
     raise_instead: Txid,
     /// What that one pays to others, if this wallet knows.
     amount: Option<Amount>,
@@ -107,7 +107,11 @@ struct Refusal {
 fn refuse_for_descendants(session: &mut Session<'_>, txid: Txid) -> Result<Option<Printed>> {
     let Session { context, online, synced, .. } = session;
     let removal = Removal::by_bump(online, synced, txid)?;
-    let Some(descendant) = removal.transactions.first().map(|last| last.txid) else { return Ok(None) };
+    let Some(last) = removal.transactions.first() else { return Ok(None) };
+    let descendant = match Remedy::find(online, synced, txid)? {
+        Some(Remedy::Bump(own)) if own != txid => own,
+        _ => last.txid,
+    };
 
     let paid = saturating_sum(history::payees_of(&online.wallet, synced, &descendant).into_values());
     let refusal = Refusal { raise_instead: descendant, amount: (paid > Amount::ZERO).then_some(paid) };

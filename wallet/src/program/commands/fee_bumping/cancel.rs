@@ -1,17 +1,19 @@
 //! `wallet cancel`: replaces an unconfirmed payment by a transaction that pays its coins back.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::OutPoint;
 
 use super::{FeeBumpArgs, added_coins, urgent_pricing};
 use crate::ledger::spends;
-use crate::orders::{Command, Event, OrderId, Receipt, Status};
+use crate::orders::{Command, Event, Order, OrderId, Receipt, Status};
 use crate::payments::pricing::PricedPayment;
+use crate::payments::removal::Removal;
 use crate::payments::replacement::Replaceable;
 use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet};
 use crate::program::commands::Printed;
-use crate::program::commands::paying::{Draft, Sent, Session, fee_line};
+use crate::program::commands::paying::{Draft, Sent, Session, fee_line, warn_of_drops};
 use crate::program::options::FeeOptions;
 use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, Result, prompt};
@@ -55,7 +57,7 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
 
     let review = synced.review();
     let confirmed = order.payments().find(|attempt| view.is_confirmed(&attempt.txid));
-    let current = review.current(order).filter(|attempt| node_has_coins(synced, &attempt.txid));
+    let current = review.current(order).filter(|attempt| synced.node_has_parents(&attempt.txid));
     let Some(attempt) = confirmed.or(current) else { return CancelStep::StopSending(order.id()) };
 
     let txid = attempt.txid;
@@ -76,15 +78,6 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
     } else {
         CancelStep::StopSending(order.id())
     }
-}
-
-/// A node accepts the cancellation of an attempt only if it has the coins that the attempt spends.
-fn node_has_coins(synced: &SyncedState, attempt: &Txid) -> bool {
-    let view = synced.view();
-    let graph = synced.book().graph();
-
-    let exists = |coin: OutPoint| view.has(&coin.txid) || !graph.contains(&coin.txid);
-    view.has(attempt) || graph.inputs(attempt).all(exists)
 }
 
 /// Whether the coins of an attempt belong to this wallet or to its policies. Those of a sweep do not.
@@ -110,7 +103,7 @@ fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) 
     summary.extend(added_coins(&payment, |coin| spends(&original.payment.transaction, coin)));
 
     let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), "Cancel the payment?");
-    draft.replacing(original, session)
+    Ok(draft.replacing(original))
 }
 
 #[derive(Serialize)]
@@ -119,15 +112,28 @@ struct Lost {
     /// False after `--dry-run`.
     dropped: bool,
     status: Status,
+    /// The payments that spend from it, which the wallet cannot send either.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    drops: Vec<Txid>,
 }
 
 fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Printed> {
     let Session { context, lock, online, synced, consent } = session;
+    let payments = synced.book().order(id)?.payments().map(|attempt| attempt.txid);
+    let absent: Vec<Txid> = payments.filter(|txid| !synced.view().has(txid)).collect();
+    let removal = Removal::find(online, synced, &absent, &BTreeSet::new())?;
+    let drops = removal.payments();
+    warn_of_drops(context, synced, &removal, &[txid])?;
+
     if !synced.book().order(id)?.is_cancelled() && !consent.dry_run {
         let question =
             format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
         prompt::agree(&question, consent.yes, "nothing was dropped")?;
-        synced.record(&mut online.wallet, lock, Event::Cancel(id))?;
+
+        // The warnings put those orders in doubt.
+        let warned = drops.iter().filter_map(|txid| synced.book().order_with(txid)).map(Order::id).collect();
+        synced.handle(Event::Cancel(id))?;
+        synced.record(&mut online.wallet, lock, Event::Listed(warned))?;
     }
 
     let order = synced.book().order(id)?;
@@ -140,5 +146,5 @@ fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Pr
         ),
         _ => format!("The coins of {txid} cannot be spent now. Without --dry-run, this command drops it for good."),
     };
-    Ok(Printed::new(context, &Lost { lost: txid, dropped, status }, text))
+    Ok(Printed::new(context, &Lost { lost: txid, dropped, status, drops }, text))
 }
