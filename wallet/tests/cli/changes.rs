@@ -154,7 +154,8 @@ fn a_small_output_gets_help_to_speed_up() {
     let speed_up = ["--wallet", "bob", "--json", "speed-up", txid(&sent), "--yes", "--fee-rate", "10"];
     home.run(&speed_up).fails_with(3, "not enough funds");
     node.pay(&bob, TALLY, Some(40), false);
-    assert_eq!(home.run(&speed_up).json()["size"], 28 + 2 * 152 + 40);
+    home.run(&speed_up).fails_with(1, "more than the 0.00001000 that this payment brings");
+    assert_eq!(home.run(&[&speed_up[..], &["--max-fee", "0.001"]].concat()).json()["size"], 28 + 2 * 152 + 40);
 }
 
 #[test]

@@ -104,7 +104,7 @@ pub struct Circumstances {
     pub coins: CoinChoice,
     /// For a new order: the wallet's transactions that are not final, as far as they may pay its recipients.
     pub earlier_payments: Vec<Txid>,
-    /// For `send` and `retry`: the order's [limit on the fee](Order::max_fee) from this attempt on.
+    /// A new [limit on the fee](Order::max_fee), if the owner has named one for the order.
     pub max_fee: Option<Amount>,
 }
 
@@ -278,9 +278,7 @@ impl Book {
         if order.id > self.last_id {
             self.note_earlier_payments(&order, &circumstances.earlier_payments);
         }
-        if matches!(signed.command, Command::Begin { .. } | Command::Retry { .. }) {
-            order.max_fee = circumstances.max_fee;
-        }
+        order.max_fee = circumstances.max_fee.or(order.max_fee);
         let transaction = &signed.stored.transaction;
         match circumstances.coins {
             CoinChoice::AsBefore => {}

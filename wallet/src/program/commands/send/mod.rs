@@ -17,7 +17,6 @@ use std::path::PathBuf;
 use clap::Args;
 use tally_primitives::address::Address;
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::Amount;
 
 use self::order::{FoundOrder, find_order};
 use self::selection::select_coins;
@@ -136,8 +135,6 @@ struct Instruction {
     from: Option<String>,
     /// The coins to spend. If there are none, the wallet selects them.
     coins: Vec<OutPoint>,
-    /// The limit that the order keeps for `retry`.
-    max_fee: Option<Amount>,
 }
 
 /// Reads the command line, opens and locks the wallet, and asks the node for its coins.
@@ -170,7 +167,7 @@ fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, 
     let mut session = Session::begin(context, online, args.paying.consent, sync_options)?;
 
     let request = read_request(&mut session, args, terms)?;
-    Ok((session, Instruction { request, payees, from: args.from.clone(), coins, max_fee: args.paying.fee.max_fee }))
+    Ok((session, Instruction { request, payees, from: args.from.clone(), coins }))
 }
 
 fn read_request(session: &mut Session<'_>, args: &Send, terms: Terms) -> Result<SendRequest> {

@@ -3,7 +3,6 @@
 
 use clap::Args;
 use serde_json::json;
-use tally_primitives::units::Amount;
 
 use super::Instruction;
 use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
@@ -56,7 +55,7 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
     }
 
     let max_fee = args.paying.fee.max_fee.or(synced.book().order(id)?.max_fee());
-    let instruction = instruction_of(&session.online.wallet, synced, id, max_fee)?;
+    let instruction = instruction_of(&session.online.wallet, synced, id)?;
     let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
     let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
 
@@ -70,12 +69,7 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
 }
 
 /// What the owner has said when they made this order.
-fn instruction_of(
-    wallet: &Wallet,
-    synced: &SyncedState,
-    order: OrderId,
-    max_fee: Option<Amount>,
-) -> Result<Instruction> {
+fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Result<Instruction> {
     let request = synced.review().request_of(synced.book().order(order)?);
 
     let payee = |paid: &Recipient| Payee {
@@ -91,7 +85,7 @@ fn instruction_of(
         Some(known) => known.name.clone(),
         None => wallet.address_to(lock).to_string(),
     });
-    Ok(Instruction { request, payees, from, coins: Vec::new(), max_fee })
+    Ok(Instruction { request, payees, from, coins: Vec::new() })
 }
 
 /// Prints an order of which only the outcome is left.

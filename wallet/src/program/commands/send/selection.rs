@@ -33,7 +33,7 @@ pub(super) fn select_coins(
     fee: &FeeOptions,
 ) -> Result<Draft> {
     let Session { context, online, synced, consent, .. } = session;
-    let Instruction { mut request, payees, from, coins: named_coins, max_fee } = instruction;
+    let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
     let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
     let replaced: Vec<Txid> = earlier.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
@@ -90,7 +90,7 @@ pub(super) fn select_coins(
         balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
     }
     Ok(Draft {
-        circumstances: order.circumstances(max_fee),
+        circumstances: order.circumstances(fee.max_fee),
         signer: spendable.signer,
         missing: spendable.missing,
         label: request.options.label.clone(),
