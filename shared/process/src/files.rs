@@ -16,7 +16,9 @@ use std::time::{Duration, Instant};
 use tally_primitives::params::Params;
 use tally_primitives::text;
 
-use crate::system::{DirBuilderExt, OpenOptionsExt, close_to_others, is_locked, replace_file, sync_directory};
+use crate::system::{
+    DirBuilderExt, OpenOptionsExt, close_to_others, inherit_owner, is_locked, replace_file, sync_directory,
+};
 
 pub use clutter::{is_clutter, list_directory, remove_empty_directory};
 pub use watched::WatchedFile;
@@ -89,6 +91,14 @@ impl NewFile {
             let _ = close_to_others(&temporary);
         }
         Ok(Self { file, temporary, path: path.to_owned() })
+    }
+
+    /// If root writes this file, it gets the owner of the old one. Without an old one, it gets that of `model`, a file in
+    /// the same directory. A private file of root would lock that user out.
+    pub fn keep_owner(&self, model: &Path) {
+        let model = if self.path.exists() { &self.path } else { model };
+        // Some drives know no owners.
+        let _ = inherit_owner(&self.file, &self.temporary, model);
     }
 
     /// Replaces the old file. The new one is on disk when this returns.
@@ -319,6 +329,17 @@ impl Drop for FileLock {
 /// Opens or creates a lock file. Only its owner can open a new one, because a reader can lock it.
 pub fn open_lock_file(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
+}
+
+/// [`open_lock_file`] for the lock of `locked`, a file in the same directory. If root makes the lock file, it gets the
+/// owner of that file.
+pub fn open_lock_file_of(locked: &Path, path: &Path) -> io::Result<File> {
+    // A file that exists keeps its owner: it may be a link to any other.
+    let Ok(new) = OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(path) else {
+        return open_lock_file(path);
+    };
+    let _ = inherit_owner(&new, path, locked);
+    Ok(new)
 }
 
 /// Whether a process holds the [`FileLock`] of this file. A link never counts: it may lead to any program's lock.

@@ -7,8 +7,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tally_primitives::text;
-use tally_process::files::{self, LockError, NewFile, beside, open_lock_file, sync_name};
-use tally_process::system::OtherUser;
+use tally_process::files::{self, LockError, NewFile, beside, open_lock_file_of, sync_name};
 use zeroize::Zeroizing;
 
 use super::failpoint;
@@ -16,23 +15,25 @@ use super::wallet_file::FileError;
 
 /// Writes `bytes` to `path`, readable only by the owner. When this returns, the file is on disk.
 ///
-/// A symbolic link stays a link: the file behind it is replaced.
+/// A symbolic link stays a link: the file behind it is replaced. The file keeps its owner, also if root writes it.
 ///
 /// If anything fails, the old file is untouched.
 pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
-    write_and_sync(path, None, bytes)
+    write_and_sync(path, path, bytes)
 }
 
-/// The same for a file whose name is a wallet's with an ending, such as `savings.names`.
+/// The same for a file whose name is a wallet's with an ending, such as `savings.names`. A new one belongs to
+/// the wallet's owner.
 pub fn write_beside_wallet(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
-    write_and_sync(path, Some(&path.with_extension("")), bytes)
+    write_and_sync(path, &path.with_extension(""), bytes)
 }
 
-fn write_and_sync(path: &Path, wallet: Option<&Path>, bytes: &[u8]) -> Result<(), FileError> {
+fn write_and_sync(path: &Path, owned_like: &Path, bytes: &[u8]) -> Result<(), FileError> {
     let path = &follow_link(path)?;
     failpoint::hit("file.create");
     let write = || {
-        let mut new = as_owner(path, wallet, || NewFile::create_among_others(path))?;
+        let mut new = NewFile::create_among_others(path)?;
+        new.keep_owner(owned_like);
         let (first, second) = bytes.split_at(bytes.len() / 2);
         new.write_all(first)?;
         failpoint::hit("file.half");
@@ -55,23 +56,12 @@ pub(super) fn write_quickly(path: &Path, parts: &[&[u8]]) -> Result<(), FileErro
     let wallet = path.with_extension("");
     let path = &follow_link(path)?;
     let write = || {
-        let mut new = as_owner(path, Some(&wallet), || NewFile::create_among_others(path))?;
+        let mut new = NewFile::create_among_others(path)?;
+        new.keep_owner(&wallet);
         parts.iter().try_for_each(|part| new.write_all(part))?;
         new.rename()
     };
     write().map_err(FileError::io("write", path))
-}
-
-/// Lets root `create` a file as the owner of `path`, or of its wallet if `path` is new. A file of root would lock that
-/// user out. Root keeps its rights for everything else, such as a node's cookie, and where the owner may not write.
-pub(super) fn as_owner<T>(path: &Path, wallet: Option<&Path>, create: impl Fn() -> io::Result<T>) -> io::Result<T> {
-    let owned = wallet.filter(|_| !path.exists()).unwrap_or(path);
-    let Some(owner) = OtherUser::owner_of(owned) else { return create() };
-
-    match create() {
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => owner.as_root(create)?,
-        created => created,
-    }
 }
 
 /// Renaming to a link would replace the link, and leave the old contents in the file behind it.
@@ -107,9 +97,8 @@ impl FileLock {
     /// Locks the wallet file `wallet`, and waits for other processes at most `patience`.
     pub fn acquire(wallet: &Path, patience: Duration) -> Result<FileLock, FileError> {
         let path = beside(wallet, ".lock");
-        let create = || as_owner(&path, Some(wallet), || open_lock_file(&path));
         // If another file has this name, it may be write-protected. It can still be locked.
-        let open = || create().or_else(|error| File::open(&path).map_err(|_| error));
+        let open = || open_lock_file_of(wallet, &path).or_else(|error| File::open(&path).map_err(|_| error));
         let lock = files::FileLock::acquire(open, patience).map_err(|error| match error {
             LockError::Held { pid } => FileError::Locked { path: wallet.to_owned(), owner: pid },
             LockError::Open(source) => FileError::io("open", &path)(source),

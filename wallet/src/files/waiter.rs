@@ -7,9 +7,9 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tally_process::files::{FileLock, LockError, beside, open_lock_file};
+use tally_process::files::{FileLock, LockError, beside, open_lock_file_of};
 
-use super::replace::{as_owner, real_path};
+use super::replace::real_path;
 use crate::orders::OrderRef;
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ impl Waiter {
     /// Without a mark the order only stays in doubt, which never pays twice.
     pub fn mark(wallet: &Path, order: OrderRef) -> Option<Waiter> {
         let path = path_for(wallet, order);
-        let open = || as_owner(&path, Some(wallet), || open_lock_file(&path));
+        let open = || open_lock_file_of(&real_path(wallet), &path);
         let lock = FileLock::acquire(open, Duration::ZERO).ok()?;
         Some(Waiter { path, _lock: lock })
     }

@@ -34,10 +34,10 @@ fn a_full_table_leaves_no_room_for_coins() {
     home.run(&["-w", "alice", "send", "--from-csv", "wages.csv", "--yes"]).fails_with(1, "pay fewer recipients");
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 #[test]
 fn root_leaves_every_file_to_its_owner() {
-    use std::os::unix::fs::{MetadataExt, chown};
+    use std::os::unix::fs::{MetadataExt, chown, symlink};
 
     use tally_testing::skip;
 
@@ -48,14 +48,9 @@ fn root_leaves_every_file_to_its_owner() {
     fs::copy(home.path("alice"), home.path("mine.wallet")).unwrap();
     fs::copy(home.path("alice.toml"), home.path("mine.wallet.toml")).unwrap();
 
-    let folder = home.directory.path().canonicalize().unwrap();
-    let is_reachable = folder.ancestors().skip(1).all(|above| above.metadata().unwrap().mode() & 0o001 != 0);
-    let give_away = |name| chown(folder.join(name), Some(USER), Some(USER)).is_ok();
-    if !is_reachable
-        || folder.metadata().unwrap().uid() != 0
-        || !["", "mine.wallet", "mine.wallet.toml"].into_iter().all(give_away)
-    {
-        return skip::even_in_ci("only root can run it, in a temporary directory that others can enter");
+    let is_root = home.path("alice").metadata().unwrap().uid() == 0;
+    if !is_root || chown(home.path("mine.wallet"), Some(USER), Some(USER)).is_err() {
+        return skip::even_in_ci("only root can run it");
     }
 
     for command in [&["name", "bob", &bob][..], &["send", "bob", "1", "--yes"], &["history"]] {
@@ -64,5 +59,17 @@ fn root_leaves_every_file_to_its_owner() {
     for ending in ["", ".lock", ".cache", ".names"] {
         let file = home.path(&format!("mine.wallet{ending}")).metadata().unwrap();
         assert_eq!([file.uid(), file.gid()], [USER; 2], "mine.wallet{ending}");
+    }
+
+    // A link gives the user no file of root.
+    for ending in [".lock", ".cache"] {
+        let link = home.path(&format!("mine.wallet{ending}"));
+        fs::write(home.path("roots"), "").unwrap();
+        fs::remove_file(&link).unwrap();
+        symlink("roots", &link).unwrap();
+
+        assert_eq!(home.run(&["-w", "mine.wallet", "send", "bob", "2", "--yes"]).code, 0);
+        assert_eq!(home.path("roots").metadata().unwrap().uid(), 0, "{ending}");
+        fs::remove_file(&link).unwrap();
     }
 }

@@ -27,7 +27,7 @@ mod other_user;
 mod stop;
 pub use family::{Family, open_output};
 pub use other_user::OtherUser;
-pub(crate) use other_user::as_owner_of_home;
+pub(crate) use other_user::{as_owner_of_home, inherit_owner};
 #[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
 

@@ -336,6 +336,11 @@ impl OtherUser {
     }
 }
 
+/// Changes nothing: a new file has the rights of its directory.
+pub(crate) fn inherit_owner(_: &File, _: &Path, _: &Path) -> io::Result<()> {
+    Ok(())
+}
+
 /// Runs `step` with unchanged permissions.
 pub(crate) fn as_owner_of_home<T>(_: &Path, step: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     step()

@@ -1,9 +1,11 @@
-//! Root, working as another user.
+//! Root, working as another user or for one.
 
+use std::fs::File;
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::Path;
 
+use rustix::fs::{AtFlags, fstat, statat};
 use rustix::process::{Gid, Uid, getegid, geteuid, getgid, getuid};
 
 /// While this exists, the thread has the rights of another user, and its new files belong to that user. Threads that it
@@ -53,6 +55,25 @@ pub(crate) fn as_owner_of_home<T>(home: &Path, step: impl FnOnce() -> io::Result
     let outcome = step();
     drop(owner);
     switch(user, group).and(outcome)
+}
+
+/// Gives a file that root has just made at `path` to the owner of `model`, which is in the same directory.
+pub(crate) fn inherit_owner(new: &File, path: &Path, model: &Path) -> io::Result<()> {
+    if !geteuid().is_root() {
+        return Ok(());
+    }
+
+    // That user may replace a part of the path by a link at any moment. One handle shows that both are in one directory.
+    let directory = File::open(path.with_file_name("."))?;
+    let look_up = |file: &Path| statat(&directory, file.file_name().unwrap_or_default(), AtFlags::SYMLINK_NOFOLLOW);
+    let model = look_up(model)?;
+    let named = look_up(path)?;
+    let opened = fstat(new)?;
+
+    if model.st_uid != 0 && named.st_dev == opened.st_dev && named.st_ino == opened.st_ino {
+        fchown(new, Some(model.st_uid), Some(model.st_gid))?;
+    }
+    Ok(())
 }
 
 /// The real and the saved ids stay, which allows the way back.
