@@ -205,6 +205,13 @@ impl Columns {
         let is_free = |column: &usize| *column != address && Some(*column) != amount;
         let label = called(LABEL_WORDS).into_iter().find(is_free).or(Some(2).filter(|third| is_free(third)));
         let is_in_notches = amount.is_some_and(|column| has_word(heading.cell(column), NOTCH_WORDS));
+
+        // A title may stand beside the headings, or may have been taken for them.
+        let used = holding(|cell| !cell.is_empty());
+        let may_be_title = |column: &usize| !used.contains(column) || (*column == address && !named.contains(column));
+        for column in all.clone().filter(may_be_title) {
+            titles::check_unit(heading.cell(column), is_in_notches)?;
+        }
         Ok(Columns { address, amount, label, is_in_notches, count: heading.width })
     }
 

@@ -132,6 +132,7 @@ fn titles_above_the_headings_are_skipped() {
         format!("Wages\naddress,amount,label\n{anna},2.5,Anna"),
         format!("Wages, May 2026;;\n;;\nDate;31.05.2026;\nAdresse;Betrag;Name\n{anna};2,5;Anna"),
         format!("Wages,May\nTotal amount,due soon\naddress,amount,label\n{anna},2.5,Anna"),
+        format!("Tally payouts\n2026\n31.05.2026,final\naddress,amount,label\n{anna},2.5,Anna"),
         format!("Löhne\nEmpfänger;Lohn;Wer\n{anna};2,5;Anna"),
         format!("Amounts to pay\t\t\naddress\tamount\tlabel\n{anna}\t2.5\tAnna"),
     ] {
@@ -163,6 +164,10 @@ fn a_title_with_another_unit_is_refused() {
     for title in ["All amounts in EUR", "Currency,usd", "Wages (€)", "In ₹", "＄", "All amounts in notches"] {
         let error = paid(&format!("May\n{title}\naddress,amount\n{anna},600")).unwrap_err();
         assert!(error.starts_with("line 2: the title '"), "{title}: {error}");
+    }
+
+    for headings in ["address,amount,All amounts in EUR", "Payroll in EUR,March"] {
+        assert!(paid(&format!("{headings}\n{anna},250")).unwrap_err().starts_with("line 1: the title '"), "{headings}");
     }
 
     for table in [format!("address,notches\n{anna},600"), format!("address,amount\n{anna},600notch")] {

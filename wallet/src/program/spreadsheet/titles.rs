@@ -6,7 +6,7 @@ use tally_primitives::names::Names;
 use tally_primitives::printable::one_line;
 
 use super::table::{SEPARATORS, Table, TableRow, read_rows};
-use super::{ADDRESS_WORDS, AMOUNT_WORDS, NOTCH_WORDS, has_word, is_heading, is_numeric, names_currency};
+use super::{ADDRESS_WORDS, AMOUNT_WORDS, NOTCH_WORDS, has_word, is_heading, is_numeric, names_currency, words};
 use crate::program::Notices;
 
 /// The headings are among this many rows at the top.
@@ -66,23 +66,11 @@ impl Sheet {
         Ok(Sheet { separator, titles, heading: Some(heading), rows })
     }
 
-    /// Quotes each title in a note. Fails if one names another unit than that of the amounts.
+    /// Quotes each title in a note. Fails if one [names another unit](check_unit).
     pub fn skip_titles(&self, is_in_notches: bool, notices: &Notices) -> Result<(), String> {
         for row in &self.titles {
-            if let Some(cell) = row.cells.iter().find(|cell| names_currency(cell)) {
-                return Err(format!(
-                    "line {}: the title '{}' names another currency: convert the amounts to TALLY, and remove it",
-                    row.line,
-                    excerpt(cell)
-                ));
-            }
-            if let Some(cell) = row.cells.iter().find(|cell| !is_in_notches && has_word(cell, NOTCH_WORDS)) {
-                return Err(format!(
-                    "line {}: the title '{}' names notches, but the amounts would be read as TALLY: call their column \
-                     notches, or remove the title",
-                    row.line,
-                    excerpt(cell)
-                ));
+            for cell in &row.cells {
+                check_unit(cell, is_in_notches).map_err(|problem| format!("line {}: {problem}", row.line))?;
             }
         }
 
@@ -94,18 +82,39 @@ impl Sheet {
     }
 }
 
+/// Fails if a title names another unit than that of the amounts.
+pub fn check_unit(title: &str, is_in_notches: bool) -> Result<(), String> {
+    let problem = if names_currency(title) {
+        "names another currency: convert the amounts to TALLY, and remove it"
+    } else if has_word(title, NOTCH_WORDS) && !is_in_notches {
+        "names notches, but the amounts would be read as TALLY: call their column notches, or remove the title"
+    } else {
+        return Ok(());
+    };
+    Err(format!("the title '{}' {problem}", excerpt(title)))
+}
+
 /// Why a row above the headings may be a payment. It may belong to an earlier table, with headings of its own.
 fn sign_of_payment(row: &TableRow, above: &[TableRow], names: &Names) -> Option<&'static str> {
     if has_recipient(row, names) {
         return Some("names a recipient");
     }
 
-    // Separators of thousands do not matter here.
-    let is_amount = |cell: &str| is_numeric(cell) || is_numeric(&cell.replace([',', '.', ' ', '\''], ""));
-    let is_called_amount = |column| above.iter().any(|heading| has_word(heading.cell(column), AMOUNT_WORDS));
+    // A number alone below a longer text, such as a year, belongs to that title.
+    let is_heading_of_amounts = |cell: &str| {
+        let is_known = has_word(cell, AMOUNT_WORDS) || has_word(cell, "amounts");
+        is_known && (row.cells.len() > 1 || words(cell).len() == 1)
+    };
+    let is_below_heading = |column| above.iter().any(|heading| is_heading_of_amounts(heading.cell(column)));
     (0..row.cells.len())
-        .any(|column| is_amount(row.cell(column)) && is_called_amount(column))
+        .any(|column| is_amount(row.cell(column)) && is_below_heading(column))
         .then_some("has an amount")
+}
+
+/// Also with separators of thousands. A date such as 31.05.2026 is not an amount.
+fn is_amount(cell: &str) -> bool {
+    let without = |separators: &[char]| is_numeric(&cell.replace(separators, ""));
+    without(&[',', ' ', '\'']) || (cell.contains(',') && without(&['.']))
 }
 
 /// The start of a text, safe to print.
