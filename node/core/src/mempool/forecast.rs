@@ -197,24 +197,29 @@ fn levels_of(queue: Vec<Competitor>, intervals: &[Vec<Arrived>]) -> Vec<Level> {
     let mut queued = 0;
     let mut arrived = vec![0; intervals.len()];
     let mut variance = 0;
-    for Competitor { rate, size, interval } in competitors {
-        match interval {
-            Some(index) => arrived[index] += size,
-            None => queued += size,
+    for equals in competitors.chunk_by(|one, other| one.rate == other.rate) {
+        for Competitor { size, interval, .. } in equals {
+            match interval {
+                Some(index) => arrived[*index] += size,
+                None => queued += size,
+            }
         }
 
-        // More transactions may arrive more evenly, but a lower rate is never safer.
-        variance = variance_of(&arrived).max(variance);
-        levels.push(Level { rate, queued, arrived: arrived.iter().sum(), variance });
+        // The last interval is not over. More transactions may arrive more evenly, but a lower rate is never safer.
+        variance = sample_variance(&arrived[..arrived.len() - 1]).max(variance);
+        levels.push(Level { rate: equals[0].rate, queued, arrived: arrived.iter().sum(), variance });
     }
     levels
 }
 
-/// `values` is not empty.
-fn variance_of(values: &[u64]) -> u64 {
+fn sample_variance(values: &[u64]) -> u64 {
     let count = values.len() as u64;
+    if count < 2 {
+        return 0;
+    }
+
     let mean = values.iter().sum::<u64>() / count;
-    values.iter().map(|value| value.abs_diff(mean).saturating_pow(2) / count).sum()
+    values.iter().map(|value| value.abs_diff(mean).saturating_pow(2)).fold(0, u64::saturating_add) / (count - 1)
 }
 
 fn bytes_of(interval: &[Arrived]) -> u64 {

@@ -20,7 +20,7 @@ impl Market {
     /// A node that has seen some empty blocks.
     fn new() -> Market {
         let mut bench = Bench::new(RelayPolicy::default());
-        let funding = split(&params(), &allocations(&params())[0], 240, 10_000);
+        let funding = split(&params(), &allocations(&params())[0], 250, 10_000);
         bench.pool.set_block_cap(Some(CAP));
 
         let mut market = Market { bench, coins: outputs_of(&funding) };
@@ -92,7 +92,7 @@ fn full_blocks_count_while_the_queue_is_empty() {
     let while_full = Vec::from_iter((0..14).map(|_| advice_after_block_of(10)));
     assert_eq!(while_full[2..], [Some(30_100); 12]);
 
-    let with_room = Vec::from_iter((0..12).map(|_| advice_after_block_of(8)));
+    let with_room = Vec::from_iter((0..12).map(|_| advice_after_block_of(9)));
     assert_eq!(with_room[11], Some(1_000));
 }
 
