@@ -26,7 +26,7 @@ pub struct Removal {
 #[derive(Clone, Copy, Debug)]
 pub struct Removed {
     pub txid: Txid,
-    /// `None` if nobody waits for its money: it only moves coins within this wallet, or the owner has cancelled it.
+    /// `None` if nobody waits for its money: it only moves coins within this wallet, as a cancellation does.
     pub payer: Option<Payer>,
 }
 
@@ -153,9 +153,10 @@ impl Search<'_> {
 
     fn payer_of(&self, txid: Txid) -> Option<Payer> {
         if let Some(order) = self.synced.book().order_with(&txid) {
-            let is_wanted = !order.is_cancelled() && self.wallet.pays_others(order.terms());
-            let is_its_payment = self.review.subject(order).is_some_and(|attempt| attempt.txid == txid);
-            return (is_wanted && is_its_payment).then_some(Payer::Order(order.id()));
+            // The recipient of a cancelled payment still sees it while the node has it.
+            let wanted = || self.review.subject(order).filter(|_| !order.is_cancelled());
+            let is_payment = self.review.paying_attempt(order).or_else(wanted).is_some_and(|paid| paid.txid == txid);
+            return (is_payment && self.wallet.pays_others(order.terms())).then_some(Payer::Order(order.id()));
         }
 
         match self.synced.snapshot.waiting.iter().find(|record| record.txid == txid && record.is_ours()) {

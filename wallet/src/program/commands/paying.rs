@@ -245,7 +245,7 @@ pub(super) fn warn_of_drops(
             Some(Payer::Order(id)) => {
                 let order = synced.book().order(*id)?;
                 let next_step = match order.is_cancelled() {
-                    true => format!("That cancels order {id} again"),
+                    true => format!("That leaves order {id} cancelled"),
                     false => advice_text(synced.advice(&synced.review(), order), &context.command()),
                 };
                 format!("your payment {txid} spends from {old} and disappears with it. {next_step}")
