@@ -93,8 +93,8 @@ impl NewFile {
         Ok(Self { file, temporary, path: path.to_owned() })
     }
 
-    /// If root writes this file, it gets the owner of the old one. Without an old one, it gets that of `model`, a file in
-    /// the same directory. A private file of root would lock that user out.
+    /// If root writes this file, it gets the owner of the old one. Without an old one, it gets that of `model`, a file
+    /// in the same directory. A private file of root would lock that user out.
     pub fn keep_owner(&self, model: &Path) {
         let model = if self.path.exists() { &self.path } else { model };
         // Some drives know no owners.

@@ -1,5 +1,5 @@
-//! What a replacement (RBF) removes. A transaction's outputs disappear with it, and so does every transaction that spends
-//! them. [`Removal::find`] is the one place that finds those, for warnings, questions, refusals and advice.
+//! What a replacement (RBF) removes. A transaction's outputs disappear with it, and so does every transaction that
+//! spends them. Only [`Removal::find`] looks for those, for warnings, questions, refusals and advice.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ pub enum Payer {
 }
 
 impl Removal {
-    /// What a transaction that spends `coins` removes, apart from those that it has `replaced` and their other versions.
+    /// What a transaction that spends `coins` removes, apart from the `replaced` ones and their other versions.
     /// Call this before the book gets the new transaction.
     pub fn find(
         online: &mut OnlineWallet,

@@ -34,8 +34,8 @@ pub enum TableError {
     WideRow { line: usize },
 }
 
-/// Reads the first rows of a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the comma
-/// in some languages. A separator that the table names itself comes before the given one.
+/// Reads the first rows of a table as spreadsheets save it: RFC 4180, but with a semicolon or a tab instead of the
+/// comma in some languages. A separator that the table names itself comes before the given one.
 pub fn read_rows(text: &str, separator: Option<char>, max_rows: usize) -> Result<Table, TableError> {
     // Windows ends lines with two characters, and Excel on a Mac with the first of them alone.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");

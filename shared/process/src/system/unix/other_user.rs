@@ -63,7 +63,7 @@ pub(crate) fn inherit_owner(new: &File, path: &Path, model: &Path) -> io::Result
         return Ok(());
     }
 
-    // That user may replace a part of the path by a link at any moment. One handle shows that both are in one directory.
+    // That user may replace a part of the path by a link at any moment. So both names use one directory handle.
     let directory = File::open(path.with_file_name("."))?;
     let look_up = |file: &Path| statat(&directory, file.file_name().unwrap_or_default(), AtFlags::SYMLINK_NOFOLLOW);
     let model = look_up(model)?;
