@@ -73,7 +73,7 @@ impl Bumper {
 
 /// Names the later payment by its amount too, which is what the page shows first.
 fn refuse_parent(descendant: Txid, amount: Option<Amount>) -> Refusal {
-    let id = ShortId::TYPED.of(&descendant);
+    let id = ShortId::TYPED.of(descendant);
     let payment = match amount {
         Some(amount) => format!("{} TALLY, {id}", amount.short()),
         None => id,

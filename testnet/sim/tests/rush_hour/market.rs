@@ -165,6 +165,7 @@ impl Market {
     }
 
     /// The fee rates of the payers who come within this time, as a Poisson process.
+    #[expect(clippy::cast_possible_truncation, reason = "the number is rounded and small")]
     fn independent_rates(&mut self, load: f64, length: u64) -> Vec<FeeRate> {
         let per_block = load * PAYMENTS_PER_BLOCK - ADVISED_PER_BLOCK;
         let mean_pause = (AVERAGE_INTERVAL as f64 / per_block).round() as u64;
@@ -179,6 +180,7 @@ impl Market {
     }
 
     /// Half of these rates are above 15 notches a byte, and one in ten is above 42.
+    #[expect(clippy::cast_possible_truncation, reason = "the number is rounded and small")]
     fn log_normal_rate(&mut self) -> FeeRate {
         let normal = (0..12).map(|_| self.random.fraction()).sum::<f64>() - 6.0;
         let per_byte = (15.0 * (0.8 * normal).exp()).clamp(1.0, 400.0);
