@@ -46,6 +46,8 @@ pub struct Bill {
     pub is_from_policy: bool,
     /// Whether a `retry` has named a `--max-fee` of its own.
     pub has_new_limit: bool,
+    /// Whether its wallet has begun again with only its keys. The chain does not show the options of a `send`.
+    pub is_forgotten: bool,
     /// Payments from another copy of the wallet.
     pub substitutes: Vec<Txid>,
     /// The copy of the wallet file that may retry it.
@@ -55,8 +57,8 @@ pub struct Bill {
 #[derive(Default)]
 pub struct Judge {
     pub bills: Vec<Bill>,
-    /// `bump` may add a coin.
-    pub bumps: BTreeSet<Txid>,
+    /// `bump` may add a coin, and the `retry` of a forgotten bill may choose any.
+    pub with_any_coins: BTreeSet<Txid>,
     pub policies: BTreeSet<LockHash>,
     pub complaints: Vec<Complaint>,
 }
@@ -98,7 +100,7 @@ impl Judge {
                 for coin in chain.inputs(&txid) {
                     let is_of_policy = chain.output(&coin).is_some_and(|coin| self.policies.contains(&coin.lock));
                     let is_named = bill.coins.is_empty()
-                        || self.bumps.contains(&txid)
+                        || self.with_any_coins.contains(&txid)
                         || bill.coins.iter().any(|named| *named == coin || self.replaces(chain, coin.txid, named.txid));
                     let holds = is_named && is_of_policy == bill.is_from_policy;
                     self.require(holds, COINS_HOLD, format!("{txid} spends {coin}"));

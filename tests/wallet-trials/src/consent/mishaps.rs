@@ -130,6 +130,9 @@ impl Session {
     pub fn restore_keys(&mut self, wallet: usize) {
         self.wallets[wallet] = Knowledge { copy: self.wallets[wallet].copy + 1, ..Knowledge::default() };
         self.judge.allow_doubts(wallet);
+        for bill in self.judge.bills.iter_mut().filter(|bill| bill.wallet == wallet) {
+            bill.is_forgotten = true;
+        }
 
         self.copy(&format!("keys-{wallet}"), FILES[wallet]);
         self.delete_cache(wallet);

@@ -357,6 +357,7 @@ impl Session {
         self.judge.bills[index].has_new_limit |= line.has("retry") && line.has("--max-fee");
 
         let printed = self.run_as_printed(bill.wallet, line);
+        self.judge.with_any_coins.extend(printed.txid().filter(|_| bill.is_forgotten && line.has("retry")));
         if keeps_limit {
             self.check_fee_limit(&bill.line, &printed);
         }

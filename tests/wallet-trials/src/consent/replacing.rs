@@ -67,7 +67,7 @@ impl Session {
 
         let before = self.chain.mempool();
         let result = self.execute(&line.clone().with("--yes --json"));
-        self.judge.bumps.extend(result.txid());
+        self.judge.with_any_coins.extend(result.txid());
         self.read_advice(wallet, &result);
 
         let removed = self.removed_payments(&before);

@@ -197,7 +197,7 @@ impl Session {
         let printed = self.execute(line);
         let after = self.chain.mempool();
         let typed = line.0.join(" ");
-        self.judge.bumps.extend(printed.txid().filter(|_| line.has("bump")));
+        self.judge.with_any_coins.extend(printed.txid().filter(|_| line.has("bump")));
 
         self.judge.require(!line.has("--dry-run") || self.is_waiting || before == after, judge::DRY_RUN, &typed);
         self.check_fee_limit(line, &printed);
