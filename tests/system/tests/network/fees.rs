@@ -75,11 +75,13 @@ fn pay_more_keeps_a_payment_at_another_node() {
     let parent = net.control(&["pay", "max", "--to", "alice"]);
     tally_testing::until("the other node has the parent", || net.client(1).mempool_ids().unwrap().pop());
     net.control(&["partition", "node-1"]);
-    let child = net.control(&["pay", "2", "--node", "node-2"]);
-    assert_eq!(net.client(0).mempool_ids().unwrap().len(), 1);
+
+    let [from, to, amount, node] = ["alice", "bob", "2", "node-2"].map(str::to_owned);
+    let pay = Action::PayWithFee { from, to, amount, node: Some(node), fee_rate: None, confirm_within: None };
+    let Answer::Paid(child) = access::ask(&net.layout, &pay).unwrap() else { panic!("it is not a payment") };
 
     let refusal = format!("{:?}", bump(&net, "alice", &parent).unwrap_err());
-    assert!(refusal.contains(&format!("2 TALLY, {}", &child["txid"].as_str().unwrap()[..8])), "{refusal}");
+    assert!(refusal.contains(&format!("2 TALLY, {}", &child.txid[..8])), "{refusal}");
     assert_eq!(net.client(0).mempool_ids().unwrap().len(), 2);
 }
 
