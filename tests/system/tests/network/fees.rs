@@ -72,8 +72,14 @@ fn pay_more_keeps_a_payment_at_another_node() {
     let dir = tempfile::tempdir().unwrap();
     let net = Net::up(dir.path(), &["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
 
-    let parent = net.control(&["pay", "max", "--to", "alice"]);
-    tally_testing::until("the other node has the parent", || net.client(1).mempool_ids().unwrap().pop());
+    // With one coin, the second payment must spend the first one's change.
+    net.control(&["pay", "max", "--to", "alice"]);
+    net.control(&["mine", "node-1"]);
+    net.in_sync();
+
+    let parent = net.control(&["pay", "1"]);
+    let txid = serde_json::from_value(parent["txid"].clone()).unwrap();
+    tally_testing::until("the other node has the parent", || net.client(1).mempool_entry(&txid).ok());
     net.control(&["partition", "node-1"]);
 
     let [from, to, amount, node] = ["alice", "bob", "2", "node-2"].map(str::to_owned);
