@@ -81,20 +81,6 @@ impl Removal {
         Removal::find(online, synced, &[txid], &synced.book().graph().inputs(&txid).collect())
     }
 
-    /// Adds payments that were lost before, if their owner has not heard of that. The book blames the replacement for
-    /// them, and may never report them. Call this once the book has the replacement.
-    pub fn add_unreported(&mut self, wallet: &Wallet, synced: &SyncedState, replacement: Txid) {
-        let review = synced.review();
-
-        for order in review.dropped_by(replacement).into_iter().filter(|order| wallet.pays_others(order.terms())) {
-            let payer = Some(Payer::Order(order.id()));
-            let is_new = self.transactions.iter().all(|removed| removed.payer != payer);
-            if is_new && let Some(attempt) = review.subject(order) {
-                self.transactions.push(Removed { txid: attempt.txid, payer });
-            }
-        }
-    }
-
     /// The transactions whose money somebody waits for, parents first.
     pub fn payments(&self) -> Vec<Txid> {
         self.transactions.iter().rev().filter(|removed| removed.payer.is_some()).map(|removed| removed.txid).collect()

@@ -1,6 +1,8 @@
 //! Raising a fee never costs a payment, and pays only what was agreed. Each test ends with a look at the node.
 
 use serde_json::{Value, json};
+use tally_testing::skip;
+use tally_wallet::files::failpoint;
 
 use super::fees::{Rush, follow_advice, pay};
 use super::support::{Network, Person, TALLY};
@@ -117,6 +119,84 @@ fn cancel_names_the_coin_that_it_adds() {
     assert!(shown.contains("also spends your coin") && !shown.contains(&small), "{shown}");
     let cancellation = shown.split_whitespace().last().unwrap().parse().unwrap();
     assert_eq!(rush.network.client.transaction(&cancellation).unwrap().vin.len(), 2);
+}
+
+/// Alice's laptop has replaced a payment whose change her phone had spent. The phone does not know that yet.
+struct LostChild {
+    network: Network,
+    laptop: Person,
+    phone: Person,
+    child: String,
+    replacement: String,
+}
+
+impl LostChild {
+    fn new() -> LostChild {
+        let network = Network::start("lost-child");
+        let [laptop, bob] = ["laptop", "bob"].map(|name| network.wallet(name));
+        network.fund(&laptop);
+        network.mine(2);
+        let (phone, _) = network.restore("phone", &laptop);
+
+        let parent = pay(&laptop, &["send", &bob.address(), "1"]);
+        let child = pay(&phone, &["send", &bob.address(), "2"]);
+        let replacement = pay(&laptop, &["bump", &parent, "--fee-rate", "10"]);
+        LostChild { network, laptop, phone, child, replacement }
+    }
+
+    /// A file with a transaction that cancels the replacement.
+    fn cancellation(&self) -> String {
+        let signed = self.laptop.json(&["cancel", &self.replacement, "--dry-run"]);
+        self.phone.receive("cancellation", signed["hex"].as_str().unwrap())
+    }
+
+    /// The phone runs the command while its node is behind, so that its sync reports no loss.
+    #[track_caller]
+    fn assert_loss_is_told_after(&self, command: &[&str]) {
+        let LostChild { network, phone, child, .. } = self;
+        let tip = json!(network.client.best_block_hash().unwrap());
+        network.client.call::<Value>("invalidateblock", vec![tip.clone()]).unwrap();
+        phone.text(command);
+        network.client.call::<Value>("reconsiderblock", vec![tip]).unwrap();
+        network.mine(1);
+
+        assert!(network.client.transaction(&child.parse().unwrap()).is_err());
+        let warning = phone.run(&["balance"]).stderr;
+        assert!(warning.contains(child) && warning.contains("2.00000000 TALLY have not arrived"), "{warning}");
+    }
+
+    /// The phone's command is killed before a node has its transaction.
+    #[track_caller]
+    fn assert_next_sync_finishes(&self, command: &[&str]) {
+        let LostChild { network, phone, replacement, .. } = self;
+        assert!(!phone.survives("payment.written", command));
+        phone.text(&["balance"]);
+        network.mine(1);
+
+        assert!(network.client.transaction(&replacement.parse().unwrap()).is_err(), "Bob is paid");
+        assert!(phone.confirmed() > 50 * TALLY - 10_000);
+    }
+}
+
+#[test]
+fn a_replacement_hides_no_earlier_loss() {
+    let story = LostChild::new();
+    story.assert_loss_is_told_after(&["cancel", &story.replacement, "--yes"]);
+
+    let story = LostChild::new();
+    story.assert_loss_is_told_after(&["broadcast", &story.cancellation(), "--replace"]);
+}
+
+#[test]
+fn a_lost_payment_blocks_no_cancellation() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+    let story = LostChild::new();
+    story.assert_next_sync_finishes(&["cancel", &story.replacement, "--yes"]);
+
+    let story = LostChild::new();
+    story.assert_next_sync_finishes(&["broadcast", &story.cancellation(), "--replace"]);
 }
 
 /// Alice has cancelled her payment to Bob, and a block has confirmed it anyway.

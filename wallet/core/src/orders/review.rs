@@ -178,6 +178,26 @@ impl Book {
         review.plan_ancestors(&held);
         review
     }
+
+    /// An order may replace its own attempts, and cancelled payments. But if a later order has signed the replacement
+    /// of such a payment, that one gets the coins: an attempt that had lost them pays too little to win them back.
+    fn may_replace(&self, order: &Order, txid: &Txid) -> bool {
+        if order.attempt(txid).is_some() {
+            return true;
+        }
+        let has_cancelled = |other: &Order| other.is_cancelled && other.payments().any(|paid| paid.txid == *txid);
+        if !self.orders.iter().any(has_cancelled) {
+            return false;
+        }
+
+        let coins: BTreeSet<OutPoint> = self.graph.inputs(txid).collect();
+        let is_replacement = |attempt: &Attempt| {
+            let is_under_way = attempt.is_unanswered() || attempt.is_cancellation && attempt.is_expected();
+            is_under_way && !attempt.is_held() && self.graph.inputs(&attempt.txid).any(|coin| coins.contains(&coin))
+        };
+        let later = self.orders.iter().filter(|other| other.id > order.id && !other.is_abandoned);
+        !later.flat_map(|other| &other.attempts).any(is_replacement)
+    }
 }
 
 impl<'a> Review<'a> {
@@ -187,11 +207,7 @@ impl<'a> Review<'a> {
         if order.payments().any(|attempt| view.is_confirmed(&attempt.txid) || view.hidden.contains(&attempt.txid)) {
             return;
         }
-        let is_unwanted = |txid: &Txid| {
-            book.orders.iter().any(|other| other.is_cancelled && other.payments().any(|paid| paid.txid == *txid))
-        };
-        let may_replace =
-            |txid: &Txid| !view.is_confirmed(txid) && (order.attempt(txid).is_some() || is_unwanted(txid));
+        let may_replace = |txid: &Txid| !view.is_confirmed(txid) && book.may_replace(order, txid);
         for attempt in order.attempts.iter().rev().filter(|attempt| attempt.is_cancellation == order.is_cancelled) {
             if self.plan(attempt.txid, held, &may_replace) {
                 return;

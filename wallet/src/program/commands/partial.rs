@@ -470,13 +470,10 @@ fn send_own(
     }
 
     let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
-    let mut removal = Removal::find(online, &synced, &replaced, &coins)?;
+    let removal = Removal::find(online, &synced, &replaced, &coins)?;
 
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    if !replaced.is_empty() {
-        removal.add_unreported(&online.wallet, &synced, outgoing.txid);
-    }
     warn_of_drops(context, &synced, &removal, &replaced)?;
     synced.send_out(online, &lock, outgoing)?;
     Ok(replaced)

@@ -151,7 +151,7 @@ impl<'a> Session<'a> {
 
         let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &transaction), |old| vec![old]);
         let coins = payment.spent.iter().map(|coin| coin.outpoint).collect();
-        let mut removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
+        let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
 
         let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
@@ -159,9 +159,6 @@ impl<'a> Session<'a> {
         outgoing.notes.merge(notes);
         outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
 
-        if !replaced.is_empty() {
-            removal.add_unreported(&self.online.wallet, &self.synced, txid);
-        }
         warn_of_drops(self.context, &self.synced, &removal, &replaced)?;
         let drops = removal.payments();
         summary.extend(drops.iter().map(|txid| format!("\nThis also removes the payment {txid}.")));
