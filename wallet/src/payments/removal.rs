@@ -7,6 +7,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Transaction};
 
 use super::lookup::lock_of;
+use super::unconfirmed::best_free_coin;
 use super::{OnlineWallet, Result, SyncedState, Wallet};
 use crate::ledger::{saturating_sum, spends};
 use crate::orders::{Attempt, Fate, Order, OrderId, Place, Review};
@@ -216,12 +217,11 @@ fn can_replace(wallet: &Wallet, synced: &SyncedState, txid: Txid) -> bool {
     order.contract().is_none() && attempt.inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)))
 }
 
-/// Whether a new child could spend an output without taking it from one of the `descendants`.
+/// Whether `speed-up` finds an output, and takes it from none of the `descendants`. A draft does not reserve its coins.
 fn has_free_output(wallet: &Wallet, synced: &SyncedState, txid: Txid, descendants: &[Removed]) -> bool {
-    let graph = synced.book().graph();
-    let taken: BTreeSet<OutPoint> = descendants.iter().flat_map(|removed| graph.inputs(&removed.txid)).collect();
-    let frozen = &wallet.file.state().frozen;
+    let outputs = synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == txid);
+    let Some(chosen) = best_free_coin(wallet, &synced.snapshot, outputs) else { return false };
 
-    let mut outputs = synced.snapshot.coins.iter().filter(|coin| coin.outpoint.txid == txid);
-    outputs.any(|coin| coin.spent_by.is_none() && !taken.contains(&coin.outpoint) && !frozen.contains(&coin.outpoint))
+    let graph = synced.book().graph();
+    descendants.iter().flat_map(|removed| graph.inputs(&removed.txid)).all(|coin| coin != chosen.outpoint)
 }

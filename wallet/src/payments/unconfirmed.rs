@@ -135,9 +135,7 @@ impl WaitingPayment {
         };
         let ours: Vec<OwnedCoin> = (0..).zip(&self.transaction.outputs).filter_map(own_coin).collect();
 
-        let frozen = &wallet.file.state().frozen;
-        let free = ours.iter().filter(|coin| coin.spent_by.is_none() && !frozen.contains(&coin.outpoint));
-        free.max_by_key(|coin| coin.value).cloned().ok_or(match ours.iter().find_map(|coin| coin.spent_by) {
+        best_free_coin(wallet, snapshot, ours.iter()).cloned().ok_or(match ours.iter().find_map(|coin| coin.spent_by) {
             Some(by) if snapshot.promised.values().any(|unsent| *unsent == by) => {
                 WaitingError::SpentByUnsent { txid: self.txid, by }
             }
@@ -145,4 +143,15 @@ impl WaitingPayment {
             None => WaitingError::NothingForUs { txid: self.txid },
         })
     }
+}
+
+/// The coin that a child (CPFP) spends, among the outputs of its parent.
+pub(super) fn best_free_coin<'a>(
+    wallet: &Wallet,
+    snapshot: &Snapshot,
+    outputs: impl Iterator<Item = &'a OwnedCoin>,
+) -> Option<&'a OwnedCoin> {
+    let frozen = &wallet.file.state().frozen;
+    let unspent = outputs.filter(|coin| coin.spent_by.is_none() && !snapshot.promised.contains_key(&coin.outpoint));
+    unspent.filter(|coin| !frozen.contains(&coin.outpoint)).max_by_key(|coin| (coin.value, coin.outpoint))
 }

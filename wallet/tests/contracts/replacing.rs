@@ -57,6 +57,20 @@ fn somebody_elses_child_is_kept() {
 }
 
 #[test]
+fn advice_leaves_a_draft_its_coin() {
+    let rush = Rush::begin();
+    let xpub = rush.alice.json(&["xpub"]);
+    let watcher = rush.network.wallet_with("watcher", &["--watch", xpub["xpub"].as_str().unwrap()]);
+    let parent = rush.send("1", &[&rush.alice.address(), "1", "--fee-rate", "1"]);
+    assert!(watcher.text(&["transaction", &parent]).contains("To pay more"));
+
+    // The draft spends the larger of Alice's two outputs, and `speed-up` would take that one too.
+    pay(&watcher, &["send", &rush.bob.address(), "2", "--fee-rate", "1"]);
+    let shown = watcher.text(&["transaction", &parent]);
+    assert!(!shown.contains("To pay more"), "{shown}");
+}
+
+#[test]
 fn cancel_names_payments_that_the_node_lacks() {
     let mut rush = Rush::begin();
     let [_, second, third] = ["1", "2", "3"].map(|amount| rush.send(amount, &[]));
