@@ -4,12 +4,11 @@
 use std::collections::BTreeSet;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::transaction::OutPoint;
 
-use super::lookup::lock_of;
 use super::unconfirmed::best_free_coin;
 use super::{OnlineWallet, Result, SyncedState, Wallet};
-use crate::ledger::{saturating_sum, spends};
+use crate::ledger::saturating_sum;
 use crate::orders::{Attempt, Fate, Order, OrderId, Place, Review};
 use crate::sources::{Nodes, unless_refused};
 
@@ -88,12 +87,12 @@ impl Removal {
     }
 }
 
-/// The attempts in the mempool that spend a coin of a new transaction. A `send` from a policy may take the coins of the
-/// payment that it repeats.
-pub fn replaced_by(synced: &SyncedState, new: &Transaction) -> Vec<Txid> {
+/// The attempts in the mempool that spend one of a new transaction's `coins`. A `send` from a policy may take the coins
+/// of the payment that it repeats.
+pub fn replaced_by(synced: &SyncedState, coins: &BTreeSet<OutPoint>) -> Vec<Txid> {
     let attempts = synced.book().attempts().map(|attempt| attempt.txid);
     let waiting = attempts.filter(|txid| synced.view().places.get(txid) == Some(&Place::Mempool));
-    waiting.filter(|txid| synced.book().graph().inputs(txid).any(|coin| spends(new, coin))).collect()
+    waiting.filter(|txid| synced.book().graph().inputs(txid).any(|coin| coins.contains(&coin))).collect()
 }
 
 /// A depth-first search for descendants.
@@ -178,7 +177,18 @@ impl Remedy {
     /// Tries the last descendants first, and then the transaction itself. A replacement comes before another child,
     /// because it needs no more bytes. `None` if this wallet has no such way.
     pub fn find(online: &mut OnlineWallet, synced: &SyncedState, slow: Txid) -> Result<Option<Remedy>> {
-        let descendants = Removal::by_bump(online, synced, slow)?.transactions;
+        let removal = Removal::by_bump(online, synced, slow)?;
+        Remedy::avoiding(online, synced, slow, &removal)
+    }
+
+    /// The same for a caller that already knows what a bump of `slow` removes.
+    pub fn avoiding(
+        online: &mut OnlineWallet,
+        synced: &SyncedState,
+        slow: Txid,
+        removal: &Removal,
+    ) -> Result<Option<Remedy>> {
+        let descendants = &removal.transactions;
         let is_candidate = |removed: &&Removed| match attempt_of(synced, removed.txid) {
             Some(_) if synced.view().has(&removed.txid) => true,
             // An unsent transfer need not be kept, and the owner may no longer want a draft or a paused payment.
@@ -192,12 +202,13 @@ impl Remedy {
                 continue;
             }
 
-            if can_replace(&online.wallet, synced, txid)
-                && Removal::by_bump(online, synced, txid)?.payments().is_empty()
-            {
-                return Ok(Some(Remedy::Bump(txid)));
+            if can_replace(&online.wallet, synced, txid) {
+                let by_bump = if txid == slow { removal } else { &Removal::by_bump(online, synced, txid)? };
+                if by_bump.payments().is_empty() {
+                    return Ok(Some(Remedy::Bump(txid)));
+                }
             }
-            if has_free_output(&online.wallet, synced, txid, &descendants) {
+            if has_free_output(&online.wallet, synced, txid, descendants) {
                 return Ok(Some(Remedy::SpeedUp(txid)));
             }
         }
@@ -209,12 +220,12 @@ fn attempt_of(synced: &SyncedState, txid: Txid) -> Option<&Attempt> {
     synced.book().attempts().find(|attempt| attempt.txid == txid)
 }
 
-/// A sweep spends the coins of other keys. A channel's payments depend on the txid of its funding.
+/// A contract's funding must stay, because a channel's payments depend on its txid.
 fn can_replace(wallet: &Wallet, synced: &SyncedState, txid: Txid) -> bool {
-    let Some((order, attempt)) = synced.book().order_with(&txid).zip(synced.book().graph().get(&txid)) else {
-        return synced.snapshot.waiting.iter().any(|record| record.txid == txid && record.is_ours());
-    };
-    order.contract().is_none() && attempt.inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)))
+    match synced.book().order_with(&txid) {
+        Some(order) => order.contract().is_none() && synced.spends_own_coins(wallet, &txid),
+        None => synced.snapshot.waiting.iter().any(|record| record.txid == txid && record.is_ours()),
+    }
 }
 
 /// Whether `speed-up` finds an output, and takes it from none of the `descendants`. A draft does not reserve its coins.

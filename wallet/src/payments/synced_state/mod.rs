@@ -115,6 +115,12 @@ impl SyncedState {
             || graph.inputs(attempt).all(|coin| self.view.has(&coin.txid) || !graph.contains(&coin.txid))
     }
 
+    /// Whether all coins of an attempt belong to this wallet or to its policies. Those of a sweep do not.
+    pub fn spends_own_coins(&self, wallet: &Wallet, attempt: &Txid) -> bool {
+        let Some(transaction) = self.book.graph().get(attempt) else { return false };
+        transaction.inputs.iter().all(|input| wallet.is_mine_or_policy(&input.witness.policy.hash()))
+    }
+
     /// The payment of this attempt's order that the wallet wants confirmed. It may have a higher fee.
     pub fn planned_version(&self, txid: &Txid) -> Option<&Transaction> {
         let review = self.review();

@@ -149,8 +149,8 @@ impl<'a> Session<'a> {
         let transaction = if signed { payment.sign(signer, &genesis)? } else { payment.unsigned(signer)? };
         let txid = transaction.txid();
 
-        let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &transaction), |old| vec![old]);
         let coins = payment.spent.iter().map(|coin| coin.outpoint).collect();
+        let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &coins), |old| vec![old]);
         let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
 
         let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);

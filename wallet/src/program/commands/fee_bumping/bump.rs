@@ -108,7 +108,7 @@ fn refuse_for_descendants(session: &mut Session<'_>, txid: Txid) -> Result<Optio
     let Session { context, online, synced, .. } = session;
     let removal = Removal::by_bump(online, synced, txid)?;
     let Some(last) = removal.transactions.first() else { return Ok(None) };
-    let descendant = match Remedy::find(online, synced, txid)? {
+    let descendant = match Remedy::avoiding(online, synced, txid, &removal)? {
         Some(Remedy::Bump(own)) if own != txid => own,
         _ => last.txid,
     };

@@ -73,17 +73,11 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
         }
     }
 
-    if !view.is_confirmed(&txid) && owns_coins(wallet, synced, &txid) {
+    if !view.is_confirmed(&txid) && synced.spends_own_coins(wallet, &txid) {
         CancelStep::Replace(txid)
     } else {
         CancelStep::StopSending(order.id())
     }
-}
-
-/// Whether the coins of an attempt belong to this wallet or to its policies. Those of a sweep do not.
-fn owns_coins(wallet: &Wallet, synced: &SyncedState, attempt: &Txid) -> bool {
-    let Some(transaction) = synced.book().graph().get(attempt) else { return false };
-    transaction.inputs.iter().all(|input| wallet.is_mine_or_policy(&input.witness.policy.hash()))
 }
 
 /// Plans the cancellation, and writes the summary that the owner agrees to.
