@@ -113,7 +113,7 @@ pub enum OrderError {
 }
 
 fn done(status: Status) -> &'static str {
-    if matches!(status, Status::Paid | Status::Settled) { "was paid in" } else { "was ordered in" }
+    if status.is_paid() { "was paid in" } else { "was ordered in" }
 }
 
 fn ended(status: Status) -> &'static str {

@@ -2,13 +2,19 @@
 //!
 //! An order is *in doubt* only if its owner has a reason to doubt it: its `send` ended without a result, or a command has reported a setback.
 //! Only then can an equal `send` mean that order. What the wallet repairs in silence makes no doubt.
+//!
+//! A block may also confirm a payment that its owner has cancelled. An owner who does not know that yet expects an equal
+//! `send` to take its place, but it would pay a second time. So that `send` puts the order in doubt, and is refused
+//! until the owner says which payment they mean.
 
 use core::ops::Not;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
 
-use super::{Attempt, Book, Effect, Fate, Intent, Order, OrderId, Review, SendRequest, Stage, Status, Terms, View};
+use super::{
+    Attempt, Book, Effect, Fate, Intent, Order, OrderId, Receipt, Review, SendRequest, Stage, Status, Terms, View,
+};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
@@ -23,7 +29,7 @@ pub struct Doubt {
     pub(super) is_wait_interrupted: bool,
     /// Whether an equal `send` came before the owner knew that the cancelled order is paid.
     #[serde(skip_serializing_if = "Not::not")]
-    pub(super) has_cancellation_failed: bool,
+    has_cancellation_failed: bool,
 }
 
 impl Doubt {
@@ -90,6 +96,18 @@ impl Review<'_> {
         self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()
     }
 
+    /// Whether a cancelled order is paid, and no command has said so.
+    fn has_untold_payment(&self, order: &Order) -> bool {
+        order.is_cancelled && !order.is_abandoned && !order.is_payment_told && self.status(order).is_paid()
+    }
+
+    /// Whether an equal `send` may be meant to take the place of this paid order.
+    pub(super) fn may_seem_cancelled(&self, receipt: &Receipt) -> bool {
+        let open = receipt.order.and_then(|id| self.book.order(id).ok());
+        let was_refused = receipt.doubt.has_cancellation_failed && receipt.status.is_paid();
+        was_refused || open.is_some_and(|order| self.has_untold_payment(order))
+    }
+
     /// Whether a successful `bump` or `speed-up` counts as the order's [result](super::Event::ResultPrinted). It does
     /// not if the `send` has printed nothing: a script may still repeat that command.
     pub fn higher_fee_ends_doubt(&self, order: &Order) -> bool {
@@ -136,6 +154,21 @@ impl Book {
         }
     }
 
+    /// A `send` without a purpose or `--again` calls this before [`Event::OwnerLooks`](super::Event::OwnerLooks). Its
+    /// own news comes too late for its owner, and a script may repeat it unchanged.
+    pub fn doubt_failed_cancellations(&mut self, view: &View, terms: &Terms) {
+        for index in 0..self.orders.len() {
+            let order = &self.orders[index];
+            let is_equal = order.is_cancelled && order.terms.digest == terms.digest;
+
+            if is_equal && self.review(view).has_untold_payment(order) {
+                let doubt = &mut self.orders[index].doubt;
+                doubt.begin();
+                doubt.has_cancellation_failed = true;
+            }
+        }
+    }
+
     /// The doubt is stored first: the owner may act on the news even if the program crashes right after printing it.
     pub(super) fn tell_news(&mut self, view: &View, has_resent: bool) -> Vec<Effect> {
         let review = self.review(view);
@@ -160,6 +193,14 @@ impl Book {
             if let Some(id) = self.order_with(&change.txid()).map(Order::id) {
                 self.note_status_told(view, id);
             }
+        }
+    }
+
+    /// The owner has heard of this order. After a reorg, they may hear that it is being cancelled again.
+    fn note_status_told(&mut self, view: &View, id: OrderId) {
+        let is_told = self.order(id).is_ok_and(|order| order.is_cancelled && self.review(view).status(order).is_paid());
+        if let Ok(order) = self.order_mut(id) {
+            order.is_payment_told = is_told;
         }
     }
 
@@ -196,7 +237,7 @@ impl Book {
     /// With `--again` the owner says that they know of the equal payment.
     pub(super) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
         let mut equal = self.review(view).equal_orders(terms);
-        equal.retain(|receipt| matches!(receipt.status, Status::Paid | Status::Settled));
+        equal.retain(|receipt| receipt.status.is_paid());
         for id in equal.into_iter().filter_map(|receipt| receipt.order) {
             self.end_doubt(view, id);
         }

@@ -15,7 +15,6 @@
 //! | `graph.rs` | when do two transactions conflict? |
 //! | `review.rs` | what is the status of an order, and what must be sent again? |
 //! | `doubt.rs` | what does the owner know about it? |
-//! | `failed_cancellation.rs` | does the owner know that a block has confirmed a cancelled payment? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
 //! | `reference.rs` | how does advice name an order? |
 //! | `agreement.rs` | which coins may another attempt spend? |
@@ -31,7 +30,6 @@ mod batch;
 mod commands;
 mod deprecated;
 mod doubt;
-mod failed_cancellation;
 mod graph;
 mod machine;
 mod receipts;

@@ -117,6 +117,11 @@ impl fmt::Display for Status {
 }
 
 impl Status {
+    /// Whether a block has the payment.
+    pub(super) fn is_paid(self) -> bool {
+        matches!(self, Status::Paid | Status::Settled)
+    }
+
     /// Whether the order needs `retry`.
     pub fn is_setback(self) -> bool {
         matches!(self, Status::Unsent | Status::Paused | Status::Blocked | Status::Failed)
