@@ -45,7 +45,7 @@ pub enum WalletError {
     CannotTell { order: OrderRef, spot: BlindSpot },
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },
-    #[error("the fee would be {fee} TALLY, and you have limited that of order {order} to {limit}")]
+    #[error("the fee would be {fee} TALLY, but you have limited the fee of order {order} to {limit}")]
     FeeAboveOrderLimit { order: OrderId, fee: Amount, limit: Amount },
     #[error("the fee would be {fee} TALLY, more than the {received} that this payment brings you")]
     FeeAboveReceived { fee: Amount, received: Amount },
@@ -159,7 +159,7 @@ pub enum WaitingError {
         list_txids(payments)
     )]
     Replaces { payments: Vec<Txid> },
-    #[error("{descendant} would disappear together with {txid}: raise the fee of that transaction instead")]
+    #[error("replacing {txid} would remove its descendant {descendant}: raise the descendant's fee instead")]
     HasDescendant { txid: Txid, descendant: Txid },
     #[error("{txid} has no output that this wallet could spend to speed it up (CPFP)")]
     NothingForUs { txid: Txid },

@@ -220,7 +220,7 @@ fn summary(
     lines
 }
 
-/// What leaves the wallet.
+/// The summary's total. Amounts to the wallet's own addresses do not count, because they stay in it.
 fn total_line(wallet: &Wallet, payment: &Payment, payees: &[Payee]) -> String {
     let to_others = payees.iter().zip(&payment.amounts).filter(|(payee, _)| !wallet.is_mine(&payee.address.lock));
     let to_others = saturating_sum(to_others.map(|(_, amount)| *amount));
