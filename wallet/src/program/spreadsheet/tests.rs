@@ -181,6 +181,11 @@ fn an_earlier_table_is_not_a_title() {
         let error = paid(&format!("name,amount\ncarl,{amount}\n\nrecipient,amount\n{},3", address(1))).unwrap_err();
         assert!(error.starts_with("line 2: this row has an amount"), "{error}");
     }
+
+    for earlier in ["employee;amount\ncarl;5", "employee\tamount\ncarl\t5"] {
+        let error = paid(&format!("{earlier}\naddress,amount\n{},3", address(1))).unwrap_err();
+        assert!(error.starts_with("line 2: this row has an amount"), "{error}");
+    }
 }
 
 #[test]

@@ -55,12 +55,21 @@ impl Sheet {
         let rows = titles.split_off(first_payment);
         let heading = titles.remove(index);
 
-        for (index, row) in titles.iter().enumerate() {
-            if let Some(sign) = sign_of_payment(row, &titles[..index], names) {
-                return Err(format!(
-                    "line {}: this row {sign}, but is above the headings of line {}: move it, or remove it",
-                    row.line, heading.line
-                ));
+        let misplaced = |row: &TableRow, sign: &str| {
+            format!(
+                "line {}: this row {sign}, but is above the headings of line {}: move it, or remove it",
+                row.line, heading.line
+            )
+        };
+        if let Some(row) = titles.iter().find(|row| has_recipient(row, names)) {
+            return Err(misplaced(row, "names a recipient"));
+        }
+
+        // An earlier table has headings of its own, and perhaps another separator.
+        for table in [&usual].into_iter().chain(&others) {
+            let mut above = table.rows.iter().take_while(|row| row.line < heading.line).enumerate();
+            if let Some((_, row)) = above.find(|(index, row)| has_amount(row, &table.rows[..*index])) {
+                return Err(misplaced(row, "has an amount"));
             }
         }
         Ok(Sheet { separator, titles, heading: Some(heading), rows })
@@ -94,21 +103,15 @@ pub fn check_unit(title: &str, is_in_notches: bool) -> Result<(), String> {
     Err(format!("the title '{}' {problem}", excerpt(title)))
 }
 
-/// Why a row above the headings may be a payment. It may belong to an earlier table, with headings of its own.
-fn sign_of_payment(row: &TableRow, above: &[TableRow], names: &Names) -> Option<&'static str> {
-    if has_recipient(row, names) {
-        return Some("names a recipient");
-    }
-
+/// Whether the row has a number below a cell such as `amount`.
+fn has_amount(row: &TableRow, above: &[TableRow]) -> bool {
     // A number alone below a longer text, such as a year, belongs to that title.
     let is_heading_of_amounts = |cell: &str| {
         let is_known = has_word(cell, AMOUNT_WORDS) || has_word(cell, "amounts");
         is_known && (row.cells.len() > 1 || words(cell).len() == 1)
     };
     let is_below_heading = |column| above.iter().any(|heading| is_heading_of_amounts(heading.cell(column)));
-    (0..row.cells.len())
-        .any(|column| is_amount(row.cell(column)) && is_below_heading(column))
-        .then_some("has an amount")
+    (0..row.cells.len()).any(|column| is_amount(row.cell(column)) && is_below_heading(column))
 }
 
 /// Also with separators of thousands. A date such as 31.05.2026 is not an amount.
