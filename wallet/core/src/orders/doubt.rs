@@ -96,6 +96,14 @@ impl Review<'_> {
         self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()
     }
 
+    /// The attempts of other orders that the owner expects in vain. One that is blocked by an unsent rival is not
+    /// [news](Review::news) yet.
+    pub(super) fn untold_losses_beside(&self, id: OrderId) -> Vec<Txid> {
+        let others = self.book.orders.iter().filter(|order| order.id != id).flat_map(|order| &order.attempts);
+        let expected = others.filter(|attempt| attempt.is_expected()).map(|attempt| attempt.txid);
+        expected.filter(|txid| matches!(self.fate(*txid), Fate::Blocked { .. } | Fate::Held)).collect()
+    }
+
     /// Whether a cancelled order is paid, and no command has said so.
     fn has_untold_payment(&self, order: &Order) -> bool {
         order.is_cancelled && !order.is_abandoned && !order.is_payment_told && self.status(order).is_paid()

@@ -151,6 +151,8 @@ pub struct Sending {
     pub txid: Txid,
     stage_if_refused: Stage,
     displaced: Vec<Order>,
+    /// Attempts of other orders that were lost before this one was signed. Its command does not name them.
+    lost_before: Vec<Txid>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,7 +178,7 @@ impl Sending {
 
     /// A transaction that the book has already.
     pub fn again(txid: Txid) -> Sending {
-        Sending { txid, stage_if_refused: Stage::Unanswered, displaced: Vec::new() }
+        Sending { txid, stage_if_refused: Stage::Unanswered, displaced: Vec::new(), lost_before: Vec::new() }
     }
 }
 
@@ -255,7 +257,9 @@ impl Book {
         let waits_for_contract = matches!(signed.command, Command::Bump(_))
             && order.contract.is_some()
             && !order.payments().any(|attempt| view.has(&attempt.txid));
-        let mut sending = Sending { txid, stage_if_refused: order.push_attempt(&signed), displaced: Vec::new() };
+        let lost_before = self.review(view).untold_losses_beside(order.id);
+        let stage_if_refused = order.push_attempt(&signed);
+        let mut sending = Sending { txid, stage_if_refused, displaced: Vec::new(), lost_before };
 
         match &signed.command {
             Command::Begin { wish, .. } if wish.intent == Intent::Again => self.end_doubts_of_paid(view, &wish.terms),
@@ -347,7 +351,7 @@ impl Book {
     fn note_answer(&mut self, view: &mut View, sending: Sending, answer: Answer) {
         let txid = sending.txid;
         match answer {
-            Answer::Accepted => return self.note_accepted(view, txid),
+            Answer::Accepted => return self.note_accepted(view, txid, &sending.lost_before),
             // Unless an earlier command has sent the same transaction.
             Answer::NeverLeft if sending.stage_if_refused == Stage::Refused => {
                 return self.orders.retain(|order| order.attempt(&txid).is_none());
@@ -367,7 +371,7 @@ impl Book {
     }
 
     /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.
-    fn note_accepted(&mut self, view: &mut View, txid: Txid) {
+    fn note_accepted(&mut self, view: &mut View, txid: Txid, lost_before: &[Txid]) {
         let before = self.review(view);
         let news = before.news();
         let parents = self.graph.inputs(&txid).map(|coin| coin.txid);
@@ -379,6 +383,7 @@ impl Book {
             attempt.is_expected()
                 && after.fate(attempt.txid) == Fate::Blocked { by: Some(txid) }
                 && !news.contains(&StatusChange::Gone(attempt.txid))
+                && !lost_before.contains(&attempt.txid)
         };
         let replaced: Vec<Txid> = self.attempts().filter(is_replaced).map(|attempt| attempt.txid).collect();
 

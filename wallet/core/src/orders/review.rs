@@ -177,31 +177,23 @@ impl Book {
         let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
         let mut review = Review { book: self, view, present, planned, planned_spends };
         let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid).collect();
-        for order in self.orders.iter().filter(|order| !order.is_abandoned) {
+        for order in self.orders_by_priority() {
             review.plan_order(order, &held);
         }
         review.plan_ancestors(&held);
         review
     }
 
-    /// An order may replace its own attempts, and cancelled payments. But if a later order has signed the replacement
-    /// of such a payment, that one gets the coins: an attempt that had lost them pays too little to win them back.
-    fn may_replace(&self, order: &Order, txid: &Txid) -> bool {
-        if order.attempt(txid).is_some() {
-            return true;
-        }
-        let has_cancelled = |other: &Order| other.is_cancelled && other.payments().any(|paid| paid.txid == *txid);
-        if !self.orders.iter().any(has_cancelled) {
-            return false;
-        }
-
-        let coins: BTreeSet<OutPoint> = self.graph.inputs(txid).collect();
-        let is_replacement = |attempt: &Attempt| {
-            let is_under_way = attempt.is_unanswered() || attempt.is_cancellation && attempt.is_expected();
-            is_under_way && !attempt.is_held() && self.graph.inputs(&attempt.txid).any(|coin| coins.contains(&coin))
-        };
-        let later = self.orders.iter().filter(|other| other.id > order.id && !other.is_abandoned);
-        !later.flat_map(|other| &other.attempts).any(is_replacement)
+    /// If orders conflict, the first one gets the coins. A lost payment must not undo what the owner has decided since.
+    /// So cancellations and unanswered attempts come first, and then whatever else the owner expects to confirm.
+    ///
+    /// An order appears again in each later group, because it may spend from an order of that group.
+    fn orders_by_priority(&self) -> impl Iterator<Item = &Order> {
+        let open = self.orders.iter().filter(|order| !order.is_abandoned);
+        let expected = open.clone().filter(|order| order.attempts.iter().any(Attempt::is_expected));
+        let urgent =
+            expected.clone().filter(|order| order.is_cancelled || order.attempts.iter().any(Attempt::is_unanswered));
+        urgent.chain(expected).chain(open)
     }
 }
 
@@ -212,7 +204,11 @@ impl<'a> Review<'a> {
         if order.payments().any(|attempt| view.is_confirmed(&attempt.txid) || view.hidden.contains(&attempt.txid)) {
             return;
         }
-        let may_replace = |txid: &Txid| !view.is_confirmed(txid) && book.may_replace(order, txid);
+        let is_unwanted = |txid: &Txid| {
+            book.orders.iter().any(|other| other.is_cancelled && other.payments().any(|paid| paid.txid == *txid))
+        };
+        let may_replace =
+            |txid: &Txid| !view.is_confirmed(txid) && (order.attempt(txid).is_some() || is_unwanted(txid));
         for attempt in order.attempts.iter().rev().filter(|attempt| attempt.is_cancellation == order.is_cancelled) {
             if self.plan(attempt.txid, held, &may_replace) {
                 return;
