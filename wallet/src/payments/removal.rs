@@ -10,7 +10,7 @@ use super::unconfirmed::best_free_coin;
 use super::{OnlineWallet, Result, SyncedState, Wallet};
 use crate::ledger::saturating_sum;
 use crate::orders::{Attempt, Fate, Order, OrderId, Place, Review};
-use crate::sources::{Nodes, unless_refused};
+use crate::sources::{Nodes, known};
 
 /// Far more than a node's largest cluster. It ends the search if a node invents descendants.
 const MAX_DESCENDANTS: usize = 500;
@@ -28,6 +28,8 @@ pub struct Removed {
     pub txid: Txid,
     /// `None` if nobody waits for its money: it only moves coins within this wallet, as a cancellation does.
     pub payer: Option<Payer>,
+    /// False if it does not spend from a replaced transaction, but conflicts with the new one in another way.
+    pub is_descendant: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,9 +56,15 @@ impl Removal {
         let review = synced.review();
         let mut search = Search { wallet, nodes, synced, review, seen: BTreeSet::new(), found: Vec::new() };
 
-        // The node may have an earlier version of the payment, with descendants of its own.
+        for txid in replaced {
+            search.visit(*txid)?;
+        }
+        let descendants = search.seen.clone();
+
+        // The node may have an earlier version of the payment, with descendants of its own. And an added coin may be
+        // that of a draft.
         let rivals = search.spenders_in_file(|coin| coins.contains(&coin));
-        for txid in replaced.iter().chain(&rivals) {
+        for txid in &rivals {
             search.visit(*txid)?;
         }
 
@@ -72,8 +80,9 @@ impl Removal {
 
         let is_version =
             |txid: &Txid| rivals.contains(txid) && orders.iter().any(|order| order.attempt(txid).is_some());
-        search.found.retain(|removed| !replaced.contains(&removed.txid) && !is_version(&removed.txid));
-        Ok(Removal { transactions: search.found })
+        let others = search.found.iter().copied().filter(|txid| !replaced.contains(txid) && !is_version(txid));
+        let removed = |txid| Removed { txid, payer: search.payer_of(txid), is_descendant: descendants.contains(&txid) };
+        Ok(Removal { transactions: others.map(removed).collect() })
     }
 
     /// The same for a replacement that adds no coin.
@@ -102,7 +111,7 @@ struct Search<'a> {
     synced: &'a SyncedState,
     review: Review<'a>,
     seen: BTreeSet<Txid>,
-    found: Vec<Removed>,
+    found: Vec<Txid>,
 }
 
 impl Search<'_> {
@@ -114,7 +123,7 @@ impl Search<'_> {
         for child in self.children_of(txid)? {
             self.visit(child)?;
         }
-        self.found.push(Removed { txid, payer: self.payer_of(txid) });
+        self.found.push(txid);
         Ok(())
     }
 
@@ -127,7 +136,7 @@ impl Search<'_> {
         children.extend(own_outputs.filter_map(|coin| coin.spent_by));
 
         if self.nodes.light_client().is_none() && self.seen.len() < MAX_DESCENDANTS {
-            let entry = unless_refused(self.nodes.ask(|node| node.mempool_entry(&parent)))?;
+            let entry = known(self.nodes.ask(|node| node.mempool_entry(&parent)))?;
             children.extend(entry.into_iter().flat_map(|entry| entry.spentby).take(MAX_DESCENDANTS));
         }
         Ok(children)

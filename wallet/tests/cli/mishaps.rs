@@ -1,7 +1,10 @@
-//! Everyday mishaps: one's own address, too long a table, and `sudo`.
+//! Everyday mishaps: one's own address, too long a table, `sudo`, and a node that fails.
 
 use std::fs;
 
+use serde_json::json;
+use tally_primitives::hash::Txid;
+use tally_rpc::error::{INTERNAL_ERROR, RpcError};
 use tally_wallet::payments::plan::most_recipients;
 
 use super::run::two_wallets;
@@ -72,4 +75,35 @@ fn root_leaves_every_file_to_its_owner() {
         assert_eq!(home.path("roots").metadata().unwrap().uid(), 0, "{ending}");
         fs::remove_file(&link).unwrap();
     }
+}
+
+/// The first question about the payment is for its fee, and the second is for its descendants.
+#[test]
+fn paying_more_needs_a_clear_answer() {
+    let (home, node, alice, bob) = two_wallets("descendants");
+    node.pay(&alice, TALLY, Some(40), false);
+    let sent = home.run(&["--wallet", "alice", "--json", "send", &bob, "0.5", "--yes"]).json();
+    let txid = sent["txid"].as_str().unwrap();
+    let assert_refused = |reason: &str| {
+        node.ledger().calls.clear();
+        let refused = home.run(&["--wallet", "alice", "bump", txid, "--keep-descendants", "--yes"]);
+        assert!(refused.code != 0 && refused.stderr.contains(reason), "{refused:?}");
+        assert!(node.ledger().mempool.contains_key(&txid.parse().unwrap()));
+    };
+
+    // A child arrives while the wallet chooses the fee.
+    node.ledger().edit_entry = |number, answer| {
+        let mut entry = answer?;
+        if number > 2 {
+            entry["spentby"] = json!([Txid::ZERO]);
+        }
+        Ok(entry)
+    };
+    assert_refused("would remove its descendant 0000");
+
+    node.ledger().edit_entry = |number, answer| match number {
+        1 => answer,
+        _ => Err(RpcError::new(INTERNAL_ERROR, "out of order")),
+    };
+    assert_refused("out of order");
 }

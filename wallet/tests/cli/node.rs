@@ -15,6 +15,8 @@ use tally_rpc::error::RpcError;
 
 use super::http;
 
+type Answer = Result<serde_json::Value, RpcError>;
+
 pub struct Ledger {
     params: Params,
     pub tip: Height,
@@ -27,6 +29,8 @@ pub struct Ledger {
     pub refuses: Option<RpcError>,
     /// Closes the connection instead of answering calls of this method. A transaction is accepted all the same.
     pub hangs_up: Option<&'static str>,
+    /// Changes the answers to `getmempoolentry`. It gets the number of that call in `calls`, from 1.
+    pub edit_entry: fn(usize, Answer) -> Answer,
     /// New blocks: one appears after each question about coins.
     pub coming: u32,
     pub calls: Vec<String>,
@@ -64,6 +68,7 @@ impl MockNode {
             estimate: None,
             refuses: None,
             hangs_up: None,
+            edit_entry: |_, answer| answer,
             coming: 0,
             calls: Vec::new(),
         };

@@ -5,7 +5,7 @@ use tally_testing::skip;
 use tally_wallet::files::failpoint;
 
 use super::fees::{Rush, follow_advice, pay};
-use super::support::{Network, Person, TALLY};
+use super::support::{Ended, Network, Person, TALLY};
 
 #[track_caller]
 fn assert_bump_would_drop(person: &Person, txid: &str, dropped: &[&str]) {
@@ -13,6 +13,25 @@ fn assert_bump_would_drop(person: &Person, txid: &str, dropped: &[&str]) {
 
     let shown = person.run(&["bump", txid, "--dry-run"]);
     assert!(dropped.iter().all(|txid| shown.stderr.contains(txid) && shown.stdout.contains(txid)), "{shown:?}");
+}
+
+/// Runs a command with `--json` at a node that was restarted.
+#[track_caller]
+fn run_at(network: &Network, person: &Person, command: &[&str]) -> Ended {
+    let place = network.place();
+    let ended = person.run(&[command, &["--json"], &place.each_ref().map(String::as_str)].concat());
+    assert_eq!(ended.code, 0, "{ended:?}");
+    ended
+}
+
+fn watcher_of(network: &Network, owner: &Person) -> Person {
+    network.wallet_with("watcher", &["--watch", owner.json(&["xpub"])["xpub"].as_str().unwrap()])
+}
+
+fn smallest_coin(person: &Person) -> String {
+    let coins = person.json(&["coins"]);
+    let coin = coins.as_array().unwrap().iter().min_by_key(|coin| coin["value"].as_u64()).unwrap();
+    format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"])
 }
 
 #[test]
@@ -59,8 +78,7 @@ fn somebody_elses_child_is_kept() {
 #[test]
 fn advice_leaves_a_draft_its_coin() {
     let rush = Rush::begin();
-    let xpub = rush.alice.json(&["xpub"]);
-    let watcher = rush.network.wallet_with("watcher", &["--watch", xpub["xpub"].as_str().unwrap()]);
+    let watcher = watcher_of(&rush.network, &rush.alice);
     let parent = rush.send("1", &[&rush.alice.address(), "1", "--fee-rate", "1"]);
     assert!(watcher.text(&["transaction", &parent]).contains("To pay more"));
 
@@ -71,12 +89,28 @@ fn advice_leaves_a_draft_its_coin() {
 }
 
 #[test]
+fn bump_names_a_draft_whose_coin_it_adds() {
+    let rush = Rush::after(|rush, _| {
+        rush.send("1", &[]);
+        rush.network.fund(&rush.bob);
+    });
+    let watcher = watcher_of(&rush.network, &rush.bob);
+    let address = rush.alice.address();
+    let slow = pay(&rush.bob, &["send", &address, "max", "--coins", &smallest_coin(&rush.bob), "--fee-rate", "1"]);
+    let draft = pay(&watcher, &["send", &address, "0.5", "--fee-rate", "1"]);
+
+    let warning = watcher.run(&["bump", &slow, "--dry-run"]).stderr;
+    assert!(warning.contains(&format!("{draft} cannot confirm together with the replacement")), "{warning}");
+}
+
+#[test]
 fn cancel_names_payments_that_the_node_lacks() {
     let mut rush = Rush::begin();
     let [_, second, third] = ["1", "2", "3"].map(|amount| rush.send(amount, &[]));
     rush.network.restart();
-    let place = rush.network.place();
-    let run = |person: &Person, words: &[&str]| person.json(&[words, &place.each_ref().map(String::as_str)].concat());
+    let run = |person: &Person, words: &[&str]| -> Value {
+        serde_json::from_str(&run_at(&rush.network, person, words).stdout).unwrap()
+    };
 
     assert_eq!(run(&rush.alice, &["cancel", &second, "--yes"])["drops"], json!([third]));
     run(&rush.alice, &["retry", "4", "--yes"]);
@@ -124,9 +158,7 @@ fn cancel_names_the_coin_that_it_adds() {
         rush.send("0.00005", &[]);
         rush.network.fund(&rush.bob);
     });
-    let coins = rush.bob.json(&["coins"]);
-    let small = coins.as_array().unwrap().iter().find(|coin| coin["value"] == 5_000).unwrap();
-    let small = format!("{}:{}", small["txid"].as_str().unwrap(), small["index"]);
+    let small = smallest_coin(&rush.bob);
     let payment = pay(&rush.bob, &["send", &rush.alice.address(), "max", "--coins", &small, "--fee-rate", "1"]);
 
     let shown = rush.bob.text(&["cancel", &payment, "--yes"]);
@@ -140,6 +172,7 @@ struct LostChild {
     network: Network,
     laptop: Person,
     phone: Person,
+    bob: Person,
     child: String,
     replacement: String,
 }
@@ -155,7 +188,7 @@ impl LostChild {
         let parent = pay(&laptop, &["send", &bob.address(), "1"]);
         let child = pay(&phone, &["send", &bob.address(), "2"]);
         let replacement = pay(&laptop, &["bump", &parent, "--fee-rate", "10"]);
-        LostChild { network, laptop, phone, child, replacement }
+        LostChild { network, laptop, phone, bob, child, replacement }
     }
 
     /// A file with a transaction that cancels the replacement.
@@ -211,6 +244,39 @@ fn a_lost_payment_blocks_no_cancellation() {
 
     let story = LostChild::new();
     story.assert_next_sync_finishes(&["broadcast", &story.cancellation(), "--replace"]);
+}
+
+#[test]
+fn a_lost_child_revives_no_cancelled_payment() {
+    for is_broadcast in [false, true] {
+        let mut story = LostChild::new();
+        match is_broadcast {
+            true => story.phone.text(&["broadcast", &story.cancellation(), "--replace"]),
+            false => story.phone.text(&["cancel", &story.replacement, "--yes"]),
+        };
+
+        story.network.restart();
+        run_at(&story.network, &story.phone, &["balance"]);
+        story.network.mine(1);
+        assert_eq!(run_at(&story.network, &story.bob, &["coins"]).stdout.trim(), "[]");
+    }
+}
+
+#[test]
+fn a_loss_to_a_forgotten_rival_is_told() {
+    let mut rush = Rush::begin();
+    let [parent, child] = ["1", "2"].map(|amount| rush.send(amount, &[]));
+    let (laptop, _) = rush.network.restore("laptop", &rush.alice);
+    let replacement = pay(&laptop, &["bump", &parent]);
+    rush.alice.text(&["balance", "--background"]);
+
+    rush.network.restart();
+    run_at(&rush.network, &rush.alice, &["cancel", &replacement, "--yes"]);
+    rush.network.mine(1);
+
+    assert!(rush.network.client.transaction(&child.parse().unwrap()).is_err());
+    let warning = run_at(&rush.network, &rush.alice, &["balance"]).stderr;
+    assert!(warning.contains(&child) && warning.contains("2.00000000 TALLY have not arrived"), "{warning}");
 }
 
 /// Alice has cancelled her payment to Bob, and a block has confirmed it anyway.

@@ -79,6 +79,7 @@ pub(super) struct SignedPayment {
     /// The transaction for other signers, if this wallet cannot sign it alone.
     partial: Option<PartialTransaction>,
     question: &'static str,
+    pub removal: Removal,
 }
 
 impl SignedPayment {
@@ -168,13 +169,13 @@ impl<'a> Session<'a> {
 
         let result =
             Sent { left, replaces, drops, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
-        Ok(SignedPayment { outgoing, result, partial, question })
+        Ok(SignedPayment { outgoing, result, partial, question, removal })
     }
 
     /// Shows the payment, and fails unless the owner agrees or has given `--yes`. A transaction that others must sign
     /// too gets this wallet's signatures only then.
     pub fn ask_consent(&mut self, payment: SignedPayment) -> Result<ApprovedPayment> {
-        let SignedPayment { outgoing, mut result, mut partial, question } = payment;
+        let SignedPayment { outgoing, mut result, mut partial, question, .. } = payment;
 
         match &mut partial {
             None => agree(&self.context.notices, &mut result.summary, question, self.consent)?,
@@ -239,7 +240,11 @@ pub(super) fn warn_of_drops(
 ) -> Result<()> {
     let old = list_txids(replaced);
 
-    for Removed { txid, payer } in removal.transactions.iter().rev() {
+    for Removed { txid, payer, is_descendant } in removal.transactions.iter().rev() {
+        let reason = match is_descendant {
+            true => format!("spends from {old} and disappears with it"),
+            false => format!("cannot confirm together with the replacement of {old}"),
+        };
         context.notices.warning(match payer {
             None => continue,
             Some(Payer::Order(id)) => {
@@ -248,16 +253,14 @@ pub(super) fn warn_of_drops(
                     true => format!("That leaves order {id} cancelled"),
                     false => advice_text(synced.advice(&synced.review(), order), &context.command()),
                 };
-                format!("your payment {txid} spends from {old} and disappears with it. {next_step}")
+                format!("your payment {txid} {reason}. {next_step}")
             }
             Some(Payer::OtherCopy) => format!(
-                "the payment {txid} of another copy of this wallet spends from {old} and disappears with it. Only \
-                 that copy can retry it safely"
+                "the payment {txid} of another copy of this wallet {reason}. Only that copy can retry it safely"
             ),
-            Some(Payer::Stranger) => format!(
-                "somebody else's transaction {txid} spends from {old} and disappears with it. Only its sender can \
-                 make it again"
-            ),
+            Some(Payer::Stranger) => {
+                format!("somebody else's transaction {txid} {reason}. Only its sender can make it again")
+            }
         });
     }
     Ok(())

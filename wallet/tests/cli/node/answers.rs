@@ -35,7 +35,10 @@ impl Ledger {
     fn answer(&mut self, method: &str, params: &[Value]) -> Result<Value, RpcError> {
         match method {
             "getrawtransaction" => self.raw_transaction(params),
-            "getmempoolentry" => self.mempool_entry(&serde_json::from_value(params[0].clone()).unwrap()),
+            "getmempoolentry" => {
+                let number = self.calls.iter().filter(|call| *call == method).count();
+                (self.edit_entry)(number, self.mempool_entry(&serde_json::from_value(params[0].clone()).unwrap()))
+            }
             "getblockhash" => match u32::try_from(params[0].as_u64().unwrap()).unwrap() {
                 0 => Ok(json!(self.params.genesis_hash())),
                 height if height <= self.tip.get() => Ok(json!(self.hash_at(height))),

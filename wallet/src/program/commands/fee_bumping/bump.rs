@@ -33,9 +33,9 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
     let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
     if args.keep_descendants
-        && let Some(refusal) = refuse_for_descendants(&mut session, txid)?
+        && let Some(descendant) = descendant_to_raise(&mut session, txid)?
     {
-        return Ok(refusal);
+        return Ok(refuse(&session, txid, descendant));
     }
 
     // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
@@ -44,6 +44,11 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     // 3. Sign, and warn about later payments that spend the original's change and disappear with it. The replacement
     // stays in memory unless the owner agrees, or has passed `--yes`.
     let signed = session.sign(unsigned)?;
+    if args.keep_descendants
+        && let Some(just_arrived) = signed.removal.transactions.first()
+    {
+        return Ok(refuse(&session, txid, just_arrived.txid));
+    }
     if consent.dry_run {
         return Ok(signed.into_preview().print(context));
     }
@@ -104,17 +109,20 @@ struct Refusal {
     amount: Option<Amount>,
 }
 
-fn refuse_for_descendants(session: &mut Session<'_>, txid: Txid) -> Result<Option<Printed>> {
-    let Session { context, online, synced, .. } = session;
+fn descendant_to_raise(session: &mut Session<'_>, txid: Txid) -> Result<Option<Txid>> {
+    let Session { online, synced, .. } = session;
     let removal = Removal::by_bump(online, synced, txid)?;
     let Some(last) = removal.transactions.first() else { return Ok(None) };
-    let descendant = match Remedy::avoiding(online, synced, txid, &removal)? {
+
+    Ok(Some(match Remedy::avoiding(online, synced, txid, &removal)? {
         Some(Remedy::Bump(own)) if own != txid => own,
         _ => last.txid,
-    };
+    }))
+}
 
-    let paid = saturating_sum(history::payees_of(&online.wallet, synced, &descendant).into_values());
+fn refuse(session: &Session<'_>, txid: Txid, descendant: Txid) -> Printed {
+    let paid = saturating_sum(history::payees_of(&session.online.wallet, &session.synced, &descendant).into_values());
     let refusal = Refusal { raise_instead: descendant, amount: (paid > Amount::ZERO).then_some(paid) };
     let error = WaitingError::HasDescendant { txid, descendant };
-    Ok(Some(Printed::new(context, &refusal, "Nothing was sent.").but(Some(error.into()))))
+    Printed::new(session.context, &refusal, "Nothing was sent.").but(Some(error.into()))
 }
