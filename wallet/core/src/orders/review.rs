@@ -177,29 +177,23 @@ impl Book {
         let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
         let mut review = Review { book: self, view, present, planned, planned_spends };
         let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid).collect();
-        for order in self.orders_by_priority() {
-            review.plan_order(order, &held);
+
+        // If orders conflict, the one that is planned first gets the coins. A lost payment must not undo what the owner
+        // has decided since, so it waits for the last round.
+        for has_turn in [Attempt::is_unanswered, Attempt::is_expected, |_: &Attempt| true] {
+            for order in self.orders.iter().filter(|order| !order.is_abandoned) {
+                review.plan_order(order, &held, has_turn);
+            }
         }
         review.plan_ancestors(&held);
         review
     }
-
-    /// If orders conflict, the first one gets the coins. A lost payment must not undo what the owner has decided since.
-    /// So cancellations and unanswered attempts come first, and then whatever else the owner expects to confirm.
-    ///
-    /// An order appears again in each later group, because it may spend from an order of that group.
-    fn orders_by_priority(&self) -> impl Iterator<Item = &Order> {
-        let open = self.orders.iter().filter(|order| !order.is_abandoned);
-        let expected = open.clone().filter(|order| order.attempts.iter().any(Attempt::is_expected));
-        let urgent =
-            expected.clone().filter(|order| order.is_cancelled || order.attempts.iter().any(Attempt::is_unanswered));
-        urgent.chain(expected).chain(open)
-    }
 }
 
 impl<'a> Review<'a> {
-    /// Plans the newest attempt that is possible, and that does what the owner wants.
-    fn plan_order(&mut self, order: &Order, held: &BTreeSet<Txid>) {
+    /// Plans the newest attempt that is possible, and that does what the owner wants. It stops at an attempt that must
+    /// wait for a later round.
+    fn plan_order(&mut self, order: &Order, held: &BTreeSet<Txid>, has_turn: fn(&Attempt) -> bool) {
         let (book, view) = (self.book, self.view);
         if order.payments().any(|attempt| view.is_confirmed(&attempt.txid) || view.hidden.contains(&attempt.txid)) {
             return;
@@ -209,7 +203,9 @@ impl<'a> Review<'a> {
         };
         let may_replace =
             |txid: &Txid| !view.is_confirmed(txid) && (order.attempt(txid).is_some() || is_unwanted(txid));
-        for attempt in order.attempts.iter().rev().filter(|attempt| attempt.is_cancellation == order.is_cancelled) {
+
+        let wanted = order.attempts.iter().rev().filter(|attempt| attempt.is_cancellation == order.is_cancelled);
+        for attempt in wanted.take_while(|attempt| has_turn(attempt) || attempt.is_held()) {
             if self.plan(attempt.txid, held, &may_replace) {
                 return;
             }
