@@ -133,6 +133,9 @@ fn titles_above_the_headings_are_skipped() {
         format!("Wages, May 2026;;\n;;\nDate;31.05.2026;\nAdresse;Betrag;Name\n{anna};2,5;Anna"),
         format!("Wages,May\nTotal amount,due soon\naddress,amount,label\n{anna},2.5,Anna"),
         format!("Tally payouts\n2026\n31.05.2026,final\naddress,amount,label\n{anna},2.5,Anna"),
+        format!("Payroll May, amounts in TALLY;\nTotal;1234,50\naddress;amount;label\n{anna};2,5;Anna"),
+        format!("Payroll, amounts in TALLY\nMay 31, 2026\naddress\tamount\tlabel\n{anna}\t2.5\tAnna"),
+        format!("Total amount\n1234,50\naddress;amount;label\n{anna};2,5;Anna"),
         format!("Löhne\nEmpfänger;Lohn;Wer\n{anna};2,5;Anna"),
         format!("Amounts to pay\t\t\naddress\tamount\tlabel\n{anna}\t2.5\tAnna"),
     ] {

@@ -68,7 +68,8 @@ impl Sheet {
         // An earlier table has headings of its own, and perhaps another separator.
         for table in [&usual].into_iter().chain(&others) {
             let mut above = table.rows.iter().take_while(|row| row.line < heading.line).enumerate();
-            if let Some((_, row)) = above.find(|(index, row)| has_amount(row, &table.rows[..*index])) {
+            let is_guess = table.separator != separator;
+            if let Some((_, row)) = above.find(|(index, row)| has_amount(row, &table.rows[..*index], is_guess)) {
                 return Err(misplaced(row, "has an amount"));
             }
         }
@@ -104,11 +105,13 @@ pub fn check_unit(title: &str, is_in_notches: bool) -> Result<(), String> {
 }
 
 /// Whether the row has a number below a cell such as `amount`.
-fn has_amount(row: &TableRow, above: &[TableRow]) -> bool {
-    // A number alone below a longer text, such as a year, belongs to that title.
+fn has_amount(row: &TableRow, above: &[TableRow], is_separator_guessed: bool) -> bool {
+    // A number alone below a longer text, such as a year, belongs to that title. A guessed separator may be a comma in
+    // such a text or number.
+    let has_columns = row.cells.len() > 1 && !is_separator_guessed;
     let is_heading_of_amounts = |cell: &str| {
         let is_known = has_word(cell, AMOUNT_WORDS) || has_word(cell, "amounts");
-        is_known && (row.cells.len() > 1 || words(cell).len() == 1)
+        is_known && (has_columns || words(cell).len() == 1)
     };
     let is_below_heading = |column| above.iter().any(|heading| is_heading_of_amounts(heading.cell(column)));
     (0..row.cells.len()).any(|column| is_amount(row.cell(column)) && is_below_heading(column))
