@@ -14,7 +14,7 @@ use tally_process::system::CommandExt;
 use tally_process::threads;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::AttackState;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 
 pub fn attack_runs() -> Error {
@@ -102,7 +102,7 @@ impl AttackProcess {
     }
 
     /// Notices the end of the attack. If it failed, returns the end of its log.
-    pub fn failure(&self, layout: &Layout) -> Option<Said> {
+    pub fn failure(&self, layout: &Layout) -> Option<LocalizedMessage> {
         let mut state = lock(&self.state);
         let status = state.child.as_mut()?.try_wait().ok()??;
         (state.child, state.over) = (None, true);
@@ -110,7 +110,7 @@ impl AttackProcess {
             return None;
         }
         let log = files::last_lines(&layout.attack_log(), 0, 2).join(" / ");
-        Some(Said::new("notice.attack-failed", json!({ "log": log })))
+        Some(LocalizedMessage::new("notice.attack-failed", json!({ "log": log })))
     }
 
     /// Stops the attack, if one runs. No other can start after this.

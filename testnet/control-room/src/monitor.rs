@@ -2,7 +2,7 @@
 
 use tally_net::network::{Person, State};
 use tally_net::testnet::{Monitor, Survey};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::room::ControlRoom;
 
@@ -12,7 +12,7 @@ impl Monitor for &ControlRoom {
         self.is_in_use()
     }
 
-    fn on_round(&mut self, notices: &[Said]) {
+    fn on_round(&mut self, notices: &[LocalizedMessage]) {
         for notice in notices {
             self.say(notice.clone());
         }

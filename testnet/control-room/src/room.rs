@@ -10,7 +10,7 @@ use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::{NetworkView, WalletView};
 use tally_stage::room::Setup;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::{self, Link};
 use tally_tls::certificate::CertificateFiles;
@@ -144,7 +144,7 @@ impl ControlRoom {
         self.controls.hub.journal()
     }
 
-    pub fn say(&self, said: Said) {
+    pub fn say(&self, said: LocalizedMessage) {
         self.controls.hub.with(|room, _| room.say(said));
     }
 
@@ -159,7 +159,7 @@ impl ControlRoom {
         if controls.attack.is_killed(&controls.net.layout) {
             controls.forget_unfinished_attack();
         }
-        let rush_hour_end = || controls.rush_hour.take_end().then(|| Said::plain("done.no-crowd"));
+        let rush_hour_end = || controls.rush_hour.take_end().then(|| LocalizedMessage::plain("done.no-crowd"));
         let said = controls.attack.failure(&controls.net.layout).or_else(rush_hour_end)?;
         let text = said.to_string();
         self.say(said);

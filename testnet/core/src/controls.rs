@@ -23,7 +23,7 @@ use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 
 use crate::answer::{Answer, Obstacles};
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 use crate::refusal::Refusal;
 
 /// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated
@@ -216,7 +216,7 @@ impl Action {
     }
 
     /// What was done. The network's `answer` makes it more exact.
-    pub fn said(&self, answer: &Answer) -> Said {
+    pub fn said(&self, answer: &Answer) -> LocalizedMessage {
         let is_in_doubt = matches!(answer, Answer::Paid(payment) if payment.may_be_sent());
 
         let (key, values) = match self {
@@ -267,35 +267,37 @@ impl Action {
             Action::Cheat { forged } => (if *forged { "done.forge" } else { "done.cheat" }, Value::Null),
             _ => ("done.other", Value::Null),
         };
-        Said::new(key, values)
+        LocalizedMessage::new(key, values)
     }
 }
 
-fn mined(answer: &Answer) -> Said {
+fn mined(answer: &Answer) -> LocalizedMessage {
     match answer {
-        Answer::Mined { height, blocks: 1, .. } => Said::new("done.block", json!({ "height": height })),
-        Answer::Mined { height, blocks, .. } => Said::new("done.blocks", json!({ "n": blocks, "height": height })),
-        _ => Said::plain("done.a-block"),
+        Answer::Mined { height, blocks: 1, .. } => LocalizedMessage::new("done.block", json!({ "height": height })),
+        Answer::Mined { height, blocks, .. } => {
+            LocalizedMessage::new("done.blocks", json!({ "n": blocks, "height": height }))
+        }
+        _ => LocalizedMessage::plain("done.a-block"),
     }
 }
 
-fn crowd(answer: &Answer) -> Said {
+fn crowd(answer: &Answer) -> LocalizedMessage {
     match answer {
         Answer::Crowd { block_cap, last_height, .. } => {
-            Said::new("done.crowd", json!({ "bytes": block_cap, "height": last_height }))
+            LocalizedMessage::new("done.crowd", json!({ "bytes": block_cap, "height": last_height }))
         }
-        _ => Said::plain("done.no-crowd"),
+        _ => LocalizedMessage::plain("done.no-crowd"),
     }
 }
 
-fn speed(factor: f64, answer: &Answer) -> Said {
-    let work = Said::new("done.speed", json!({ "percent": figure(100.0 * factor) }));
+fn speed(factor: f64, answer: &Answer) -> LocalizedMessage {
+    let work = LocalizedMessage::new("done.speed", json!({ "percent": figure(100.0 * factor) }));
     match answer {
-        _ if factor <= 0.0 => Said::plain("done.pause"),
+        _ if factor <= 0.0 => LocalizedMessage::plain("done.pause"),
         Answer::Speed { obstacles: Obstacles { attack_waits: true, .. }, .. } => {
-            Said::new("done.after-attack", json!({ "what": work }))
+            LocalizedMessage::new("done.after-attack", json!({ "what": work }))
         }
-        Answer::Speed { obstacles, .. } if obstacles.nobody_mines => Said::plain("done.nobody-mines"),
+        Answer::Speed { obstacles, .. } if obstacles.nobody_mines => LocalizedMessage::plain("done.nobody-mines"),
         _ => work,
     }
 }

@@ -101,21 +101,21 @@ impl Language {
 /// A sentence that a program says to people. Terminals and other programs get it in English. A page also gets the key
 /// and the values, with which it says the same in the reader's language.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Said {
+pub struct LocalizedMessage {
     key: Cow<'static, str>,
     /// A JSON object. Its values are numbers, strings or other sentences.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     values: Value,
 }
 
-impl Said {
-    pub fn new(key: impl Into<Cow<'static, str>>, values: Value) -> Said {
-        Said { key: key.into(), values }
+impl LocalizedMessage {
+    pub fn new(key: impl Into<Cow<'static, str>>, values: Value) -> LocalizedMessage {
+        LocalizedMessage { key: key.into(), values }
     }
 
     /// A sentence without values.
-    pub fn plain(key: &'static str) -> Said {
-        Said::new(key, Value::Null)
+    pub fn plain(key: &'static str) -> LocalizedMessage {
+        LocalizedMessage::new(key, Value::Null)
     }
 
     pub fn in_language(&self, language: &Language) -> String {
@@ -123,11 +123,14 @@ impl Said {
     }
 }
 
-impl Display for Said {
+impl Display for LocalizedMessage {
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.in_language(&Language::all()[0]))
     }
 }
+
+#[deprecated(note = "the type is `LocalizedMessage`")]
+pub type Said = LocalizedMessage;
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 
 use serde_json::{Value, json};
 
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 
 /// The exit code for a request that is wrong as it was written.
 pub const BAD_REQUEST: u8 = 2;
@@ -52,12 +52,12 @@ impl Refusal {
         Refusal { code, ..self }
     }
 
-    pub fn said(&self) -> Said {
-        Said::new(self.key, self.values.clone())
+    pub fn said(&self) -> LocalizedMessage {
+        LocalizedMessage::new(self.key, self.values.clone())
     }
 
-    pub fn hint(&self) -> Option<Said> {
-        self.hint.map(|key| Said::new(key, self.values.clone()))
+    pub fn hint(&self) -> Option<LocalizedMessage> {
+        self.hint.map(|key| LocalizedMessage::new(key, self.values.clone()))
     }
 
     /// The answer for pages and programs.

@@ -10,7 +10,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 use crate::topology::{Link, node_name};
 
 /// Nodes are named by their index, which starts at 0.
@@ -119,7 +119,7 @@ pub struct Tip {
 /// One fact about a network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sentence {
-    pub said: Said,
+    pub said: LocalizedMessage,
     /// The subcommand of `testnet` that helps, such as `speed 1`.
     pub command: Option<String>,
 }
@@ -345,7 +345,7 @@ pub fn components(nodes: &[usize], are_joined: impl Fn(usize, usize) -> bool) ->
 
 impl Sentence {
     fn new(key: &'static str, values: Value) -> Sentence {
-        Sentence { said: Said::new(key, values), command: None }
+        Sentence { said: LocalizedMessage::new(key, values), command: None }
     }
 
     fn with_command(self, command: &str) -> Sentence {
@@ -368,7 +368,7 @@ pub fn listed(nodes: &[usize]) -> Value {
     let is_range = nodes.windows(2).all(|pair| pair[0] + 1 == pair[1]);
     let text = match &numbers[..] {
         [first, _, .., last] if is_range => {
-            json!(Said::new("condition.range", json!({ "first": first, "last": last })))
+            json!(LocalizedMessage::new("condition.range", json!({ "first": first, "last": last })))
         }
         _ => enumerate(&numbers),
     };
@@ -379,7 +379,7 @@ pub fn listed(nodes: &[usize]) -> Value {
 fn enumerate(words: &[String]) -> Value {
     match words.split_last() {
         Some((last, first)) if !first.is_empty() => {
-            json!(Said::new("condition.and", json!({ "first": first.join(", "), "last": last })))
+            json!(LocalizedMessage::new("condition.and", json!({ "first": first.join(", "), "last": last })))
         }
         _ => json!(words.concat()),
     }
@@ -392,13 +392,13 @@ fn listed_at(nodes: &[usize], height: Height) -> Value {
 }
 
 /// "nodes 1 and 2 are at block 44, nodes 3 and 4 at 47".
-fn describe_groups(groups: &[Group]) -> Option<Said> {
+fn describe_groups(groups: &[Group]) -> Option<LocalizedMessage> {
     groups.iter().fold(None, |before, group| {
         let mut values = listed_at(&group.nodes, group.height);
-        let Some(before) = before else { return Some(Said::new("condition.first-side", values)) };
+        let Some(before) = before else { return Some(LocalizedMessage::new("condition.first-side", values)) };
 
         values["before"] = json!(before);
-        Some(Said::new("condition.next-side", values))
+        Some(LocalizedMessage::new("condition.next-side", values))
     })
 }
 

@@ -17,7 +17,7 @@ use tally_rpc::events::RemovalReason;
 use tally_rpc::mempool::MempoolQueue;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::{AttackState, Eclipse, SelfishPool};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::Sentence;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -356,7 +356,7 @@ pub struct MissionView {
     pub done_ms: Option<u64>,
     /// What happened or, until it is done, what is missing.
     pub text: String,
-    pub text_said: Said,
+    pub text_said: LocalizedMessage,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -435,7 +435,7 @@ pub enum Event {
     Notice {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        text_said: Option<Said>,
+        text_said: Option<LocalizedMessage>,
     },
 }
 

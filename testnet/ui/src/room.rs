@@ -19,7 +19,7 @@ use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
 use tally_rpc::events::Event as NodeEvent;
 use tally_testnet_core::attack::{AttackState, Eclipse, SelfishPool};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::Sentence;
 use tally_testnet_core::topology::Link;
 
@@ -375,7 +375,7 @@ impl Room {
     }
 
     /// As [`Room::notice`], but pages show it in the reader's language.
-    pub fn say(&mut self, said: Said) {
+    pub fn say(&mut self, said: LocalizedMessage) {
         self.tell(Event::Notice { text: said.to_string(), text_said: Some(said) });
     }
 

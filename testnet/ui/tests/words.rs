@@ -56,7 +56,7 @@ fn texts_and_their_uses_agree() {
         let starts: &[&str] = if name.ends_with(".js") {
             &[" say(\"", "(say(\"", " parts(\""]
         } else {
-            &["Said::plain(\"", "Said::new(\"", "language.say(\"", "data-say=\""]
+            &["LocalizedMessage::plain(\"", "LocalizedMessage::new(\"", "language.say(\"", "data-say=\""]
         };
         for start in starts {
             for key in source.split(start).skip(1).filter_map(|rest| rest.split('"').next()) {

@@ -14,7 +14,7 @@ use tally_process::table::Table;
 use tally_room::access;
 use tally_stage::model::MissionView;
 use tally_stage::room::missions::{MISSIONS, Mission, find};
-use tally_testnet_core::languages::{Language, Said};
+use tally_testnet_core::languages::{Language, LocalizedMessage};
 
 use super::CommonArgs;
 
@@ -109,7 +109,7 @@ struct Report {
     simulated: bool,
     /// What happened or, until it is done, what is missing.
     text: String,
-    text_said: Said,
+    text_said: LocalizedMessage,
 }
 
 impl Report {
@@ -117,8 +117,8 @@ impl Report {
         let view = progress.iter().find(|view| view.name == mission.name).filter(|_| !mission.is_simulated);
         let text_said = match view {
             Some(view) => view.text_said.clone(),
-            None if mission.is_simulated => Said::plain("mission.simulated"),
-            None => Said::plain("mission.unknown"),
+            None if mission.is_simulated => LocalizedMessage::plain("mission.simulated"),
+            None => LocalizedMessage::plain("mission.unknown"),
         };
         Report {
             name: mission.name,

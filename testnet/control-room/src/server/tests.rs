@@ -23,7 +23,7 @@ use tally_stage::page::content;
 use tally_stage::room::Setup;
 use tally_stage::scripts::Script;
 use tally_testnet_core::attack::{AttackState, Phase};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tungstenite::client::IntoClientRequest;
 
 use super::{CONNECTIONS, Server, embedded, frame, router_assets, scripts};
@@ -222,7 +222,10 @@ fn a_visitors_events_end_with_the_token() {
     let mut events = BufReader::new(fixture.request(&head, "")).lines().map(|line| line.expect("a line"));
     assert!(events.any(|line| line.starts_with("data: [")));
     tally_net::web::revoke_all(&fixture.layout, 0).expect("a new key");
-    fixture.controls.hub.with(|room, _| room.say(Said::new("notice.stopped", json!({ "name": "x", "command": "y" }))));
+    fixture
+        .controls
+        .hub
+        .with(|room, _| room.say(LocalizedMessage::new("notice.stopped", json!({ "name": "x", "command": "y" }))));
     assert!(!events.any(|line| line.starts_with("data: [")));
 }
 

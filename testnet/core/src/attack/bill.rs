@@ -8,7 +8,7 @@ use serde_json::json;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 use crate::words::{percent, to_hundredths};
 
 /// The gains and losses of an attack that has ended. Terminals and pages only lay it out.
@@ -21,7 +21,7 @@ pub struct Bill {
     pub risked: Amount,
     /// The sentences below the items.
     #[serde(rename = "remarks_said")]
-    pub remarks: Vec<Said>,
+    pub remarks: Vec<LocalizedMessage>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct BillItem {
     /// In notches. A loss is negative.
     pub net: i64,
     #[serde(rename = "reason_said")]
-    pub reason: Said,
+    pub reason: LocalizedMessage,
 }
 
 /// The end of a race, as far as it costs money.
@@ -51,13 +51,13 @@ impl Bill {
         let dropped = rewards(params, finish.fork, finish.honest_blocks);
 
         let miners = match finish.honest_blocks {
-            0 => Said::plain("bill.none-dropped"),
-            blocks => Said::new("bill.dropped", json!({ "n": blocks })),
+            0 => LocalizedMessage::plain("bill.none-dropped"),
+            blocks => LocalizedMessage::new("bill.dropped", json!({ "n": blocks })),
         };
 
         Bill {
-            alice: BillItem::gain(finish.price, Said::plain("bill.took-back")),
-            bob: BillItem::loss(finish.price, Said::plain("bill.robbed")),
+            alice: BillItem::gain(finish.price, LocalizedMessage::plain("bill.took-back")),
+            bob: BillItem::loss(finish.price, LocalizedMessage::plain("bill.robbed")),
             honest_miners: BillItem::loss(dropped, miners),
             risked,
             remarks: vec![stakes(finish)],
@@ -69,15 +69,19 @@ impl Bill {
         let risked = rewards(params, finish.fork, finish.attacker_blocks);
 
         let alice = match finish.attacker_blocks {
-            0 => Said::plain("bill.none-found"),
-            blocks => Said::new("bill.wasted", json!({ "n": blocks })),
+            0 => LocalizedMessage::plain("bill.none-found"),
+            blocks => LocalizedMessage::new("bill.wasted", json!({ "n": blocks })),
         };
-        let bob = if finish.has_shipped { Said::plain("bill.paid") } else { Said::plain("bill.not-shipped") };
+        let bob = if finish.has_shipped {
+            LocalizedMessage::plain("bill.paid")
+        } else {
+            LocalizedMessage::plain("bill.not-shipped")
+        };
 
         Bill {
             alice: BillItem::loss(risked, alice),
             bob: BillItem { net: 0, reason: bob },
-            honest_miners: BillItem { net: 0, reason: Said::plain("bill.kept") },
+            honest_miners: BillItem { net: 0, reason: LocalizedMessage::plain("bill.kept") },
             risked,
             remarks: Vec::new(),
         }
@@ -85,11 +89,11 @@ impl Bill {
 }
 
 impl BillItem {
-    fn gain(amount: Amount, reason: Said) -> BillItem {
+    fn gain(amount: Amount, reason: LocalizedMessage) -> BillItem {
         BillItem { net: signed(amount), reason }
     }
 
-    fn loss(amount: Amount, reason: Said) -> BillItem {
+    fn loss(amount: Amount, reason: LocalizedMessage) -> BillItem {
         BillItem { net: -signed(amount), reason }
     }
 }
@@ -109,11 +113,14 @@ pub fn rewards(params: &Params, fork: Height, blocks: u32) -> Amount {
 }
 
 /// What a successful attack took.
-fn stakes(finish: &Finish) -> Said {
+fn stakes(finish: &Finish) -> LocalizedMessage {
     let Finish { share, attacker_blocks, .. } = *finish;
     if share > 0.5 {
-        Said::new("bill.majority", json!({ "times": to_hundredths(share / (1.0 - share)), "n": attacker_blocks }))
+        LocalizedMessage::new(
+            "bill.majority",
+            json!({ "times": to_hundredths(share / (1.0 - share)), "n": attacker_blocks }),
+        )
     } else {
-        Said::new("bill.minority", json!({ "percent": percent(share), "n": attacker_blocks }))
+        LocalizedMessage::new("bill.minority", json!({ "percent": percent(share), "n": attacker_blocks }))
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::formula::{NOBODY_WAITS_LONGER, Race, Rule};
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 use crate::words::{percent, whole};
 
 /// The risk that Bob accepts, as in Nakamoto's paper.
@@ -17,41 +17,41 @@ const SHARE_TOLERANCE: f64 = 0.03;
 
 /// How many confirmations protect Bob against this share of the hash rate. He cannot know the attacker's plans, so he
 /// assumes that she has mined one block in advance, and never gives up.
-pub(super) fn advice(share: f64) -> Said {
+pub(super) fn advice(share: f64) -> LocalizedMessage {
     if share > 0.5 {
-        return Said::plain("story.majority");
+        return LocalizedMessage::plain("story.majority");
     }
     if share >= 0.5 {
-        return Said::plain("story.half");
+        return LocalizedMessage::plain("story.half");
     }
 
     let needed = Race { share, rule: Rule::Strict, premined: 1 }.confirmations_needed(ACCEPTED_RISK);
     if needed > NOBODY_WAITS_LONGER {
-        return Said::new("story.wait-too-long", json!({ "n": NOBODY_WAITS_LONGER }));
+        return LocalizedMessage::new("story.wait-too-long", json!({ "n": NOBODY_WAITS_LONGER }));
     }
-    Said::new("story.wait-for", json!({ "percent": percent(share), "n": needed }))
+    LocalizedMessage::new("story.wait-for", json!({ "percent": percent(share), "n": needed }))
 }
 
 /// How rare the result is, if it was unlikely. `success` is the probability that the attack had.
-pub(super) fn luck(success: f64, has_won: bool) -> Option<Said> {
+pub(super) fn luck(success: f64, has_won: bool) -> Option<LocalizedMessage> {
     let probability = if has_won { success } else { 1.0 - success };
     if probability >= UNLIKELY {
         return None;
     }
 
     let often = if probability < 1e-6 {
-        Said::plain("story.hardly-ever")
+        LocalizedMessage::plain("story.hardly-ever")
     } else {
-        Said::new("story.once-in", json!({ "n": with_two_digits(1.0 / probability) }))
+        LocalizedMessage::new("story.once-in", json!({ "n": with_two_digits(1.0 / probability) }))
     };
     let key = if has_won { "story.lucky" } else { "story.unlucky" };
-    Some(Said::new(key, json!({ "often": often })))
+    Some(LocalizedMessage::new(key, json!({ "often": often })))
 }
 
 /// Says so if the attacker did not have the share that the stated probability assumes.
-pub(super) fn other_share(planned: f64, measured: f64) -> Option<Said> {
+pub(super) fn other_share(planned: f64, measured: f64) -> Option<LocalizedMessage> {
     let values = json!({ "measured": whole((100.0 * measured).round()), "planned": percent(planned) });
-    ((measured - planned).abs() > SHARE_TOLERANCE).then(|| Said::new("story.other-share", values))
+    ((measured - planned).abs() > SHARE_TOLERANCE).then(|| LocalizedMessage::new("story.other-share", values))
 }
 
 /// Rounds to a whole number with at most two significant digits.

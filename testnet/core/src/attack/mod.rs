@@ -24,7 +24,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
-use crate::languages::Said;
+use crate::languages::LocalizedMessage;
 use bill::{Bill, Finish};
 
 /// The state of an attack. Blocks are counted from the fork.
@@ -50,7 +50,7 @@ pub struct AttackState {
     /// The block of the honest branch that contains that payment.
     pub payment_height: Option<Height>,
     /// What became of that payment, if the attack has ended early.
-    pub payment_said: Option<Said>,
+    pub payment_said: Option<LocalizedMessage>,
     /// The payment of the same coin to the attacker.
     pub conflict: Option<Txid>,
     pub coins: Option<Coins>,
@@ -63,7 +63,7 @@ pub struct AttackState {
     pub node: Option<AttackersNode>,
     /// A line for each phase, for people.
     #[serde(flatten, serialize_with = "in_english_and_keys", deserialize_with = "read_story")]
-    pub story: Vec<Said>,
+    pub story: Vec<LocalizedMessage>,
     /// That such an attack succeeds.
     pub probability_by_theory: f64,
     /// The attacker's share of the hashes that real nodes have computed during the race.
@@ -104,8 +104,8 @@ impl Coins {
 }
 
 /// Programs read `story`, a list of strings. Pages say the sentences in `story_said` in their own language.
-fn in_english_and_keys<S: Serializer>(story: &[Said], serializer: S) -> Result<S::Ok, S::Error> {
-    let english: Vec<String> = story.iter().map(Said::to_string).collect();
+fn in_english_and_keys<S: Serializer>(story: &[LocalizedMessage], serializer: S) -> Result<S::Ok, S::Error> {
+    let english: Vec<String> = story.iter().map(LocalizedMessage::to_string).collect();
     let mut fields = serializer.serialize_map(Some(2))?;
     fields.serialize_entry("story", &english)?;
     fields.serialize_entry("story_said", story)?;
@@ -113,16 +113,16 @@ fn in_english_and_keys<S: Serializer>(story: &[Said], serializer: S) -> Result<S
 }
 
 /// A record without `story_said` keeps its English lines: an unknown key is its own text.
-fn read_story<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Said>, D::Error> {
+fn read_story<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<LocalizedMessage>, D::Error> {
     #[derive(Deserialize)]
     struct Fields {
         #[serde(default)]
         story: Vec<String>,
-        story_said: Option<Vec<Said>>,
+        story_said: Option<Vec<LocalizedMessage>>,
     }
 
     let Fields { story, story_said } = Fields::deserialize(deserializer)?;
-    Ok(story_said.unwrap_or_else(|| story.into_iter().map(|line| Said::new(line, Value::Null)).collect()))
+    Ok(story_said.unwrap_or_else(|| story.into_iter().map(|line| LocalizedMessage::new(line, Value::Null)).collect()))
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -154,10 +154,10 @@ pub struct Verdict {
     pub bill: Option<Bill>,
     /// How rare this result is, if it was unlikely; or that the attacker did not have the planned share.
     #[serde(rename = "luck_said")]
-    pub luck: Option<Said>,
+    pub luck: Option<LocalizedMessage>,
     /// How many confirmations the merchant should wait for against such an attacker.
     #[serde(rename = "advice_said")]
-    pub advice: Option<Said>,
+    pub advice: Option<LocalizedMessage>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -238,13 +238,13 @@ pub enum PaymentStatus {
 }
 
 impl PaymentStatus {
-    pub fn said(self) -> Said {
+    pub fn said(self) -> LocalizedMessage {
         match self {
-            PaymentStatus::NotSent => Said::plain("story.not-paid"),
-            PaymentStatus::InMempool => Said::plain("story.payment-waits"),
-            PaymentStatus::Confirmed(blocks) => Said::new("story.payment-stays", json!({ "n": blocks })),
-            PaymentStatus::Replaced => Said::plain("story.payment-gone"),
-            PaymentStatus::Unknown => Said::plain("story.payment-unknown"),
+            PaymentStatus::NotSent => LocalizedMessage::plain("story.not-paid"),
+            PaymentStatus::InMempool => LocalizedMessage::plain("story.payment-waits"),
+            PaymentStatus::Confirmed(blocks) => LocalizedMessage::new("story.payment-stays", json!({ "n": blocks })),
+            PaymentStatus::Replaced => LocalizedMessage::plain("story.payment-gone"),
+            PaymentStatus::Unknown => LocalizedMessage::plain("story.payment-unknown"),
         }
     }
 }
@@ -394,10 +394,10 @@ impl AttackState {
             "payment": ShortId::WIDE.of(payment),
             "conflict": ShortId::WIDE.of(conflict),
         });
-        self.tell(Phase::Paying, Said::new("story.paid", ids));
+        self.tell(Phase::Paying, LocalizedMessage::new("story.paid", ids));
         let terms =
             json!({ "height": self.fork_height.unwrap_or_default(), "confirmations": self.terms.confirmations });
-        self.tell(Phase::Mining, Said::new("story.mining", terms));
+        self.tell(Phase::Mining, LocalizedMessage::new("story.mining", terms));
     }
 
     /// The merchant ships the goods.
@@ -407,7 +407,7 @@ impl AttackState {
             "honest": self.honest_blocks,
             "own": self.attacker_blocks,
         });
-        self.tell(Phase::Shipped, Said::new("story.shipped", counts));
+        self.tell(Phase::Shipped, LocalizedMessage::new("story.shipped", counts));
     }
 
     /// Whether the merchant has shipped the goods.
@@ -418,7 +418,7 @@ impl AttackState {
     /// The attacker publishes her branch.
     pub fn publish(&mut self) {
         let counts = json!({ "own": self.attacker_blocks, "honest": self.honest_blocks });
-        self.tell(Phase::Publishing, Said::new("story.longer", counts));
+        self.tell(Phase::Publishing, LocalizedMessage::new("story.longer", counts));
     }
 
     /// The end, as the merchant's node `asked` says. `replaced` is the number of blocks that it disconnected for the
@@ -459,9 +459,9 @@ impl AttackState {
             "confirmations": self.chains.confirmations,
         });
         let story = match (verdict.double_spent, gave_up) {
-            (true, _) => Said::new("story.double-spend", values),
-            (false, true) => Said::new("story.gave-up", values),
-            (false, false) => Said::new("story.too-late", values),
+            (true, _) => LocalizedMessage::new("story.double-spend", values),
+            (false, true) => LocalizedMessage::new("story.gave-up", values),
+            (false, false) => LocalizedMessage::new("story.too-late", values),
         };
         self.end(story);
         verdict
@@ -480,7 +480,7 @@ impl AttackState {
 
     /// The attack ends without a result. `why` is a sentence or a string.
     pub fn end_early(&mut self, why: Value) {
-        self.end(Said::new("story.early", json!({ "why": why })));
+        self.end(LocalizedMessage::new("story.early", json!({ "why": why })));
     }
 
     /// Follows [`AttackState::end_early`], and says what became of the merchant's payment.
@@ -489,7 +489,7 @@ impl AttackState {
         self.story.push(status.said());
     }
 
-    fn end(&mut self, story: Said) {
+    fn end(&mut self, story: LocalizedMessage) {
         self.is_paused = false;
         self.waits_for = None;
         self.waits_for_enter = None;
@@ -497,7 +497,7 @@ impl AttackState {
     }
 
     /// Begins a phase, and says what it is about.
-    pub fn tell(&mut self, phase: Phase, story: Said) {
+    pub fn tell(&mut self, phase: Phase, story: LocalizedMessage) {
         self.phase = phase;
         self.story.push(story);
     }

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::{FILES, Language, Said};
+use super::{FILES, Language, LocalizedMessage};
 
 /// The keys, in the order of the file.
 fn keys(file: &str) -> Vec<&str> {
@@ -48,10 +48,10 @@ fn values_and_plurals_are_filled_in() {
 
 #[test]
 fn a_sentence_can_contain_another() {
-    let reason = Said::new("refusal.down", json!({ "name": "node-1" }));
-    let said = Said::new("refusal.link-ends", json!({ "reason": reason }));
+    let reason = LocalizedMessage::new("refusal.down", json!({ "name": "node-1" }));
+    let said = LocalizedMessage::new("refusal.link-ends", json!({ "reason": reason }));
     assert_eq!(said.to_string(), "The link cannot be followed any further: node-1 is down");
-    let read: Said = serde_json::from_value(json!(said)).expect("it is JSON");
+    let read: LocalizedMessage = serde_json::from_value(json!(said)).expect("it is JSON");
     assert_eq!(
         Language::all()[1].say(&read.key, &read.values),
         "Dem Link lässt sich nicht weiter folgen: node-1 ist aus"

@@ -6,7 +6,7 @@ use tally_sim::play::{self, Play, Settings, Story};
 use tally_stage::model;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 
 use crate::controls::{self, Drafts};
@@ -115,7 +115,7 @@ impl Game {
         }
         if let Some(refusal) = self.play.refused().filter(|_| !self.is_warned) {
             // The same action was possible in the same world, so somebody has changed the link's text.
-            self.stage.room.say(Said::new("refusal.link-ends", json!({ "reason": refusal.said() })));
+            self.stage.room.say(LocalizedMessage::new("refusal.link-ends", json!({ "reason": refusal.said() })));
             self.is_warned = true;
         }
         if silent {

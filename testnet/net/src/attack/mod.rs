@@ -32,7 +32,7 @@ mod screen;
 
 use serde_json::json;
 use tally_testnet_core::attack::{PaymentStatus, Phase};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::files::Error;
 use nodes::AttackersDir;
@@ -112,7 +112,11 @@ fn report_early_end(
     }
 
     let is_interrupted = matches!(error, Error::Interrupted);
-    reporter.now.end_early(if is_interrupted { json!(Said::plain("story.stopped")) } else { json!(error.to_string()) });
+    reporter.now.end_early(if is_interrupted {
+        json!(LocalizedMessage::plain("story.stopped"))
+    } else {
+        json!(error.to_string())
+    });
     reporter.now.tell_payment(payment);
     let reported = reporter.sync();
 

@@ -17,7 +17,7 @@ use tally_rpc::chain::{BlockInfo, ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
 use tally_testnet_core::attack::{PaymentStatus, PrivateBlock};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::topology;
 
 use crate::files::copy::copy_chain;
@@ -242,7 +242,7 @@ const COPY_FROM: Height = Height::new(1_000);
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 /// Tells people what takes so long.
-type Report<'a> = &'a mut dyn FnMut(Said) -> Result<(), Error>;
+type Report<'a> = &'a mut dyn FnMut(LocalizedMessage) -> Result<(), Error>;
 
 const PAUSE: Duration = Duration::from_millis(10);
 
@@ -309,7 +309,7 @@ impl Attacker {
 
         let height = honest.merchants().tip()?.height;
         if height >= COPY_FROM {
-            report(Said::new("story.copying", json!({ "height": height })))?;
+            report(LocalizedMessage::new("story.copying", json!({ "height": height })))?;
             if let Err(error) = copy_chain(&net.node_dir(&honest.merchants().name), &data) {
                 tracing::warn!("the attacker's node fetches the chain from peers, because copying it failed: {error}");
                 fs::remove_dir_all(&data).map_err(Error::file("remove", &data))?;
@@ -368,7 +368,7 @@ impl Attacker {
 
             if reported_at.elapsed() >= REPORT_EVERY {
                 reported_at = Instant::now();
-                report(Said::new("story.syncing", json!({ "height": own.blocks, "tip": others.height })))?;
+                report(LocalizedMessage::new("story.syncing", json!({ "height": own.blocks, "tip": others.height })))?;
             }
             interrupts.pause(wait.pause())?;
         }

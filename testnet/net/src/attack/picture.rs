@@ -7,7 +7,7 @@ use tally_primitives::units::Amount;
 use tally_process::signs;
 use tally_testnet_core::attack::bill::Bill;
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Verdict};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::words::{counted, percent};
 
 use crate::terminal::Colours;
@@ -63,7 +63,8 @@ pub(super) fn draw_last_screen(now: &AttackState, verdict: &Verdict, colours: Co
     lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
     lines.extend(verdict.bill.iter().flat_map(draw_bill));
 
-    let result = if verdict.double_spent { Some(SUCCESS.to_owned()) } else { now.story.last().map(Said::to_string) };
+    let result =
+        if verdict.double_spent { Some(SUCCESS.to_owned()) } else { now.story.last().map(LocalizedMessage::to_string) };
     lines.extend(result.map(|line| colours.strong(&line)));
     lines.extend(draw_lessons(now, verdict));
     lines
@@ -75,7 +76,7 @@ const SUCCESS: &str = "DOUBLE SPEND: Bob has shipped the goods, and Alice has he
 fn draw_lessons(now: &AttackState, verdict: &Verdict) -> impl Iterator<Item = String> {
     let suggestion = if now.terms.share >= 0.5 { " Try --share 30%." } else { "" };
     let advice = verdict.advice.iter().map(move |advice| format!("{advice}{suggestion}"));
-    verdict.luck.iter().map(Said::to_string).chain(advice)
+    verdict.luck.iter().map(LocalizedMessage::to_string).chain(advice)
 }
 
 /// How a branch is drawn.
@@ -179,13 +180,13 @@ fn legend_of(lines: &[String]) -> String {
 
 /// The bill, and an empty line.
 fn draw_bill(bill: &Bill) -> Vec<String> {
-    let miners = Said::plain("bill.miners").to_string();
+    let miners = LocalizedMessage::plain("bill.miners").to_string();
     let items = [("Alice", &bill.alice), ("Bob", &bill.bob), (miners.as_str(), &bill.honest_miners)];
     let width = items.iter().map(|(_, item)| with_sign(item.net).len()).max().unwrap_or(0);
 
-    let mut lines = vec![Said::plain("bill.title").to_string()];
+    let mut lines = vec![LocalizedMessage::plain("bill.title").to_string()];
     lines.extend(items.map(|(who, item)| format!("  {who:<13}  {:>width$}   {}", with_sign(item.net), item.reason)));
-    lines.extend(bill.remarks.iter().map(Said::to_string));
+    lines.extend(bill.remarks.iter().map(LocalizedMessage::to_string));
     lines.extend([LESSON.to_owned(), String::new()]);
     lines
 }

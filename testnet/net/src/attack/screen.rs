@@ -9,7 +9,7 @@ use tally_process::lines::{is_capable, say};
 use tally_process::signs;
 use tally_process::wrap::fill_lines;
 use tally_testnet_core::attack::{AttackState, Verdict};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use super::picture::{draw_last_screen, draw_race, draw_report};
 use crate::files::Error;
@@ -85,7 +85,7 @@ impl AttackScreen {
     }
 
     /// Shows the race, after these new lines of its story.
-    pub(super) fn show(&mut self, now: &AttackState, story: &[Said]) -> Result<(), Error> {
+    pub(super) fn show(&mut self, now: &AttackState, story: &[LocalizedMessage]) -> Result<(), Error> {
         if let Some(verdict) = &now.verdict {
             return self.print_result(now, verdict, story);
         }
@@ -98,13 +98,13 @@ impl AttackScreen {
         self.draw()
     }
 
-    fn tell_all(&mut self, story: &[Said]) -> Result<(), Error> {
+    fn tell_all(&mut self, story: &[LocalizedMessage]) -> Result<(), Error> {
         story.iter().try_for_each(|line| self.tell(&line.to_string()))
     }
 
     /// The result is printed and not drawn, because a drawing is cut to the height of the terminal. There the verdict
     /// comes last, so that it does not scroll away.
-    fn print_result(&mut self, now: &AttackState, verdict: &Verdict, story: &[Said]) -> Result<(), Error> {
+    fn print_result(&mut self, now: &AttackState, verdict: &Verdict, story: &[LocalizedMessage]) -> Result<(), Error> {
         self.hear();
         self.race = None;
 
@@ -122,7 +122,7 @@ impl AttackScreen {
     }
 
     /// Replaces the race and the question by a last line.
-    pub(super) fn end_early(&mut self, line: &Said) -> Result<(), Error> {
+    pub(super) fn end_early(&mut self, line: &LocalizedMessage) -> Result<(), Error> {
         self.race = None;
         self.prompt = None;
         self.tell(&line.to_string())

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tally_primitives::sync::lock;
 use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::{Mining, NetworkState};
 use tally_testnet_core::topology::{self, Link};
 use tally_testnet_core::words::{counted, whole};
@@ -80,7 +80,7 @@ struct Upkeep {
     /// Everybody whose wallet is configured for these nodes.
     people: Vec<Person>,
     /// For the next [`Testnet::tick`].
-    notices: Vec<Said>,
+    notices: Vec<LocalizedMessage>,
 }
 
 impl Testnet {
@@ -276,7 +276,7 @@ impl Testnet {
     }
 
     /// Restarts nodes that have crashed. Returns what happened since the last call. Call it often.
-    pub fn tick(&self) -> Result<Vec<Said>, Error> {
+    pub fn tick(&self) -> Result<Vec<LocalizedMessage>, Error> {
         self.supervise()?;
         Ok(std::mem::take(&mut lock(&self.upkeep).notices))
     }
@@ -423,24 +423,28 @@ impl Drop for Testnet {
 }
 
 /// A notice as text. After a crash, the last lines of the node's log follow.
-fn describe(notice: &Notice, node: &NodeState) -> Said {
+fn describe(notice: &Notice, node: &NodeState) -> LocalizedMessage {
     let name = &node.name;
     let seconds = |pause: &Duration| format!("{} s", pause.as_secs_f64());
     let stays_down = || json!({ "name": name, "command": format!("`{} start {name}`", typed("testnet")) });
     match notice {
         Notice::Ready { before } => {
             let values = json!({ "name": name, "pid": node.pid.unwrap_or_default() });
-            Said::new(if before.is_some() { "notice.runs-again" } else { "notice.runs" }, values)
+            LocalizedMessage::new(if before.is_some() { "notice.runs-again" } else { "notice.runs" }, values)
         }
         Notice::Crashed { how, last_log_lines, pause } => {
             let log: String = last_log_lines.iter().map(|line| format!("\n      its log: {line}")).collect();
-            Said::new("notice.crashed", json!({ "name": name, "how": how, "pause": seconds(pause), "log": log }))
+            LocalizedMessage::new(
+                "notice.crashed",
+                json!({ "name": name, "how": how, "pause": seconds(pause), "log": log }),
+            )
         }
-        Notice::Killed => Said::new("notice.killed", stays_down()),
-        Notice::Stopped => Said::new("notice.stopped", stays_down()),
-        Notice::Adopted { pid } => Said::new("notice.adopted", json!({ "name": name, "pid": pid })),
-        Notice::NotStarted { reason, pause } => {
-            Said::new("notice.not-started", json!({ "name": name, "reason": reason, "pause": seconds(pause) }))
-        }
+        Notice::Killed => LocalizedMessage::new("notice.killed", stays_down()),
+        Notice::Stopped => LocalizedMessage::new("notice.stopped", stays_down()),
+        Notice::Adopted { pid } => LocalizedMessage::new("notice.adopted", json!({ "name": name, "pid": pid })),
+        Notice::NotStarted { reason, pause } => LocalizedMessage::new(
+            "notice.not-started",
+            json!({ "name": name, "reason": reason, "pause": seconds(pause) }),
+        ),
     }
 }

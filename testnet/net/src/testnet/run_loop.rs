@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use tally_process::files::is_held;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use super::{Survey, Testnet};
 use crate::files::Error;
@@ -33,7 +33,7 @@ pub trait Monitor {
     }
 
     /// Called in every round, with what has happened to the nodes since the last one.
-    fn on_round(&mut self, notices: &[Said]);
+    fn on_round(&mut self, notices: &[LocalizedMessage]);
 
     /// Nodes have started, ended or changed their addresses, or people have come.
     fn on_change(&mut self, _processes: &State, _people: &[Person]) {}

@@ -8,7 +8,7 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::units::{Amount, Height};
 use tally_testnet_core::controls::{self, read_amount};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::topology::node_name;
 
 use crate::network::Link;
@@ -320,7 +320,7 @@ impl Play {
 
 /// `what` is the key of the number's name.
 pub fn outside(what: &'static str, low: u32, high: u32) -> Refusal {
-    Refusal::new("refusal.limits", json!({ "what": Said::plain(what), "low": low, "high": high }))
+    Refusal::new("refusal.limits", json!({ "what": LocalizedMessage::plain(what), "low": low, "high": high }))
 }
 
 pub fn no_such_node(node: usize, nodes: usize) -> Refusal {

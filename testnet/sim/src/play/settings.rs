@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tally_node_core::input::Random;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology;
 
@@ -116,7 +116,10 @@ pub(crate) fn within(what: &'static str, value: u64, low: u64, high: u64) -> Res
     if (low..=high).contains(&value) {
         return Ok(());
     }
-    Err(Refusal::new("refusal.range", json!({ "what": Said::plain(what), "value": value, "low": low, "high": high })))
+    Err(Refusal::new(
+        "refusal.range",
+        json!({ "what": LocalizedMessage::plain(what), "value": value, "low": low, "high": high }),
+    ))
 }
 
 /// Up to this many nodes the links are those of a network of real processes. The page can draw them.

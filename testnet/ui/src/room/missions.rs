@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Amount;
 use tally_testnet_core::attack::{AttackState, Verdict};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 
 use super::Room;
@@ -313,8 +313,8 @@ impl Missions {
                 continue;
             }
             let (done_ms, text_said) = match (mission.check)(facts, &self.memory) {
-                Ok(values) => (Some(now_ms), Said::new(mission.text("done"), values)),
-                Err(values) => (None, Said::new(mission.text("missing"), values)),
+                Ok(values) => (Some(now_ms), LocalizedMessage::new(mission.text("done"), values)),
+                Err(values) => (None, LocalizedMessage::new(mission.text("missing"), values)),
             };
             if known.is_some_and(|view| view.text_said == text_said) {
                 continue;

@@ -5,7 +5,7 @@ use std::sync::mpsc::Receiver;
 use tally_net::files::Layout;
 use tally_net::testnet::{Monitor, Survey};
 use tally_room::ControlRoom;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use super::output::Output;
 use crate::commands::status::Report;
@@ -21,7 +21,7 @@ pub(super) struct TerminalMonitor<'a> {
 }
 
 impl Monitor for TerminalMonitor<'_> {
-    fn on_round(&mut self, notices: &[Said]) {
+    fn on_round(&mut self, notices: &[LocalizedMessage]) {
         for line in self.warnings.try_iter().chain(notices.iter().map(ToString::to_string)) {
             self.output.notice(&line);
         }

@@ -36,11 +36,11 @@ export const refuse = (key, values = {}) => ({ error: key, error_said: { key, va
  * @property {number} look_at_ms The moment that the link shows.
  * @property {Action[]} actions What the link says that is still to be done.
  *
- * @typedef {import("../../../../ui/src/page/common/words.js").Said} Said
- * @typedef {{ at_ms: number, text: string, text_said?: Said }} Action
+ * @typedef {import("../../../../ui/src/page/common/words.js").LocalizedMessage} LocalizedMessage
+ * @typedef {{ at_ms: number, text: string, text_said?: LocalizedMessage }} Action
  * @typedef {{ link: string, actions: Action[] }} Link The present world, and what was done in it.
  * @typedef {Record<string, any>} Settings
- * @typedef {{ error: string, error_said?: Said, hint?: string, hint_said?: Said }} Refusal Every question can be refused.
+ * @typedef {{ error: string, error_said?: LocalizedMessage, hint?: string, hint_said?: LocalizedMessage }} Refusal Every question can be refused.
  */
 
 /**

@@ -21,7 +21,7 @@ use tally_testnet_core::attack::{
     AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, Terms,
 };
 use tally_testnet_core::crowd;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::words::percent;
 
 use super::merchant::WalletSync;
@@ -132,7 +132,7 @@ impl<'a, 'r> Race<'a, 'r> {
         wait_for_agreement(&honest, context)?;
         honest.shorten_time_limits();
 
-        let mut report = |said: Said| {
+        let mut report = |said: LocalizedMessage| {
             context.screen.tell(&said.to_string())?;
             reporter.now.tell(Phase::Preparing, said);
             reporter.sync()
@@ -205,17 +205,17 @@ impl<'a, 'r> Race<'a, 'r> {
         let chance = json!({ "probability": format!("{probability:.4}") });
         // The theory holds if every block has the same target.
         let chance = if self.params.half_life_seconds.is_none() {
-            Said::new("story.chance", chance)
+            LocalizedMessage::new("story.chance", chance)
         } else {
-            Said::new("story.chance-changes", chance)
+            LocalizedMessage::new("story.chance-changes", chance)
         };
 
         // From one half on, an attacker who never gave up would always succeed.
         let limit = json!({ "n": self.context.terms.give_up_at });
         let risk = if self.context.terms.share >= 0.5 {
-            Said::new("story.limit", limit)
+            LocalizedMessage::new("story.limit", limit)
         } else {
-            Said::new("story.limit-minority", limit)
+            LocalizedMessage::new("story.limit-minority", limit)
         };
 
         let values = json!({
@@ -227,7 +227,7 @@ impl<'a, 'r> Race<'a, 'r> {
             "chance": chance,
             "risk": risk,
         });
-        self.state_mut().tell(Phase::Preparing, Said::new("story.begin", values));
+        self.state_mut().tell(Phase::Preparing, LocalizedMessage::new("story.begin", values));
         self.show()
     }
 

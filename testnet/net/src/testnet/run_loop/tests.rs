@@ -6,7 +6,7 @@ use std::time::Duration;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use super::Monitor;
 use crate::files::Layout;
@@ -28,7 +28,7 @@ impl Monitor for Recorder {
         true
     }
 
-    fn on_round(&mut self, _notices: &[Said]) {
+    fn on_round(&mut self, _notices: &[LocalizedMessage]) {
         self.calls.push("round");
     }
 

@@ -13,7 +13,7 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 use tally_testnet_core::attack::{Eclipse, PRICE_TALLY, PRICE_WITH_CHANGE_TALLY, PrivateBlock};
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::network::Link;
 use crate::play::actions::nobody_mines;
@@ -81,9 +81,8 @@ impl Play {
 
     fn check_attacker(&self, share_percent: u32) -> Result<(), Refusal> {
         if let Some(kind) = self.attacker.at_work {
-            return Err(
-                Refusal::new("refusal.busy", json!({ "what": Said::plain(kind.name()) })).with_hint("hint.wait")
-            );
+            return Err(Refusal::new("refusal.busy", json!({ "what": LocalizedMessage::plain(kind.name()) }))
+                .with_hint("hint.wait"));
         }
         within("range.attacker", share_percent.into(), 1, MAX_SHARE_PERCENT.into())?;
         if self.mining.is_at_work() { Ok(()) } else { Err(nobody_mines()) }
@@ -98,7 +97,7 @@ impl Play {
 
     fn check_at_work(&self, kind: Kind) -> Result<(), Refusal> {
         let is_at_work = self.attacker.at_work == Some(kind);
-        let nothing = || Refusal::new("refusal.nothing", json!({ "what": Said::plain(kind.name()) }));
+        let nothing = || Refusal::new("refusal.nothing", json!({ "what": LocalizedMessage::plain(kind.name()) }));
         is_at_work.then_some(()).ok_or_else(nothing)
     }
 

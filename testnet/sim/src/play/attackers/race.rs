@@ -8,7 +8,7 @@ use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{
     AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, PrivateBlock, Step,
 };
-use tally_testnet_core::languages::Said;
+use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::events::VirtualTime;
 use crate::play::attackers::{ATTACKER, Kind, MERCHANT};
@@ -56,7 +56,7 @@ impl Play {
             shown.allow(Phase::Done);
         }
         shown.node = Some(AttackersNode { name: self.name_of(self.spare(0)), rpc: String::new() });
-        shown.story.push(Said::new("story.attacker", json!({ "percent": share_percent })));
+        shown.story.push(LocalizedMessage::new("story.attacker", json!({ "percent": share_percent })));
         let paid_at = self.world.now();
         self.attacker.attack = Some(Race { shown, share_percent, looks: 0, paid_at, published_at: None });
         self.continue_race();
@@ -75,7 +75,7 @@ impl Play {
 
     pub(in crate::play) fn stop_attack(&mut self) -> Result<Done, Refusal> {
         self.check_at_work(Kind::Attack)?;
-        self.end_early(&Said::plain("story.stopped"));
+        self.end_early(&LocalizedMessage::plain("story.stopped"));
         Ok(Done::Changed)
     }
 
@@ -144,7 +144,7 @@ impl Play {
         };
         race.looks += 1;
         if race.looks > MAX_LOOKS {
-            return self.end_early(&Said::plain("story.no-tip"));
+            return self.end_early(&LocalizedMessage::plain("story.no-tip"));
         }
         self.world.set_alarm(LOOK_MICROS, Alarm::Attack(self.attacker.turn));
     }
@@ -262,7 +262,7 @@ impl Play {
         self.end_attacking();
     }
 
-    fn end_early(&mut self, why: &Said) {
+    fn end_early(&mut self, why: &LocalizedMessage) {
         let payment = self.payment_status();
         if let Some(race) = self.attacker.attack.as_mut() {
             race.shown.end_early(json!(why));

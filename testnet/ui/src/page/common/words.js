@@ -9,11 +9,11 @@ import { en } from "../../../../core/src/languages/en.js";
 import { memory } from "./memory.js";
 
 /** @typedef {keyof typeof en} Key */
-/** @typedef {Record<string, string | number | Said | null | undefined>} Values */
+/** @typedef {Record<string, string | number | LocalizedMessage | null | undefined>} Values */
 
 /**
  * A sentence of a program, so that the page can say it in another language.
- * @typedef {{ key: string, values?: Values }} Said
+ * @typedef {{ key: string, values?: Values }} LocalizedMessage
  */
 
 /** @type {Record<string, Partial<Record<Key, string>>>} */
@@ -106,7 +106,7 @@ export function parts(key, values = {}) {
 /**
  * What a program says: in the reader's language if the page knows the sentence, otherwise as the program wrote it.
  * @param {string} text
- * @param {Said | null | undefined} said
+ * @param {LocalizedMessage | null | undefined} said
  */
 export const told = (text, said) => (said && isKnown(said.key) ? say(said.key, said.values) : text);
 
@@ -115,7 +115,7 @@ export const asSentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}${/
 
 /**
  * Why a program refused something, and what one can do, as sentences.
- * @param {{ error?: string, error_said?: Said, hint?: string, hint_said?: Said }} answer
+ * @param {{ error?: string, error_said?: LocalizedMessage, hint?: string, hint_said?: LocalizedMessage }} answer
  */
 export function refusal({ error, error_said: reason, hint, hint_said: help }) {
     return [told(error, reason), told(hint, help)].filter(Boolean).map(asSentence).join(" ");

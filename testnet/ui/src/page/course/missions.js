@@ -8,7 +8,7 @@ import { say, told } from "../common/words.js";
 const MEMORY = "missions";
 const BEFORE_LECTURE = "missions-before-lecture";
 
-/** @typedef {{ name: string, done_ms?: number, text: string, text_said: import("../common/words.js").Said }} Mission */
+/** @typedef {{ name: string, done_ms?: number, text: string, text_said: import("../common/words.js").LocalizedMessage }} Mission */
 
 export class Missions {
     /**
