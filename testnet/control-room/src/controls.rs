@@ -20,7 +20,7 @@ use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
 use tally_stage::model;
-use tally_stage::room::Parties;
+use tally_stage::view_model::Parties;
 use tally_testnet_core::answer::{Answer, Verdict};
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::{Action, read_amount};
@@ -112,7 +112,7 @@ impl Controls {
             }
             Action::Sign { from, to, amount, by } => self.sign(from, to, amount, by.as_deref().unwrap_or(from)),
             Action::Reopen { missions } => {
-                self.hub.with(|room, now_ms| room.reopen_missions(missions, now_ms))?;
+                self.hub.with(|model, now_ms| model.reopen_missions(missions, now_ms))?;
                 Ok(Answer::Done {})
             }
             Action::Ask { .. }
@@ -190,7 +190,7 @@ impl Controls {
 
         let answer = self.net.generate(name, blocks)?;
         if let Answer::Mined { hash, blocks, .. } = answer {
-            self.hub.with(|room, _| room.ordered(hash, blocks));
+            self.hub.with(|model, _| model.ordered(hash, blocks));
         }
         self.rush_hour.pay_after_block_of(name);
         Ok(answer)
@@ -204,9 +204,9 @@ impl Controls {
 
     fn show_limits(&self) {
         let rates = self.net.supervisor().conditions().hashrates;
-        self.hub.with(|room, _| {
+        self.hub.with(|model, _| {
             for (node, rate) in rates.into_iter().enumerate() {
-                room.limited(node, rate);
+                model.limited(node, rate);
             }
         });
     }
@@ -226,16 +226,16 @@ impl Controls {
         // Under the lock, so that the room learns of all changes in their order.
         let supervisor = self.net.supervisor();
         self.hub.set_nodes(&supervisor.state().nodes);
-        self.hub.with(|room, _| {
-            room.cut_only(&supervisor.wiring().cut);
-            room.slow_only(&supervisor.wiring().slow());
+        self.hub.with(|model, _| {
+            model.cut_only(&supervisor.wiring().cut);
+            model.slow_only(&supervisor.wiring().slow());
         });
     }
 
     /// Repairs links that are not as they should be. Call it regularly.
     pub fn mend(&self) {
         self.show_network();
-        for link in self.hub.with(|room, now_ms| room.wrong_links(now_ms)) {
+        for link in self.hub.with(|model, now_ms| model.wrong_links(now_ms)) {
             // If this fails, the link is found again at a later call.
             let _ = self.net.mend(link);
         }
@@ -298,7 +298,7 @@ impl Controls {
         let mut miners = lock(&self.miner_speed);
         miners.pace.speed = speed;
 
-        self.hub.with(|room, now_ms| room.speed(miners.current(), now_ms));
+        self.hub.with(|model, now_ms| model.speed(miners.current(), now_ms));
         self.tell_phones(*miners);
         self.net.set_speed(speed, false);
         Ok(())
@@ -311,9 +311,9 @@ impl Controls {
         miners.can_go_on = state.as_ref().is_some_and(|state| state.waits_for.is_some());
 
         // Both at once, or a mission would take the pause for the user's.
-        self.hub.with(|room, now_ms| {
-            room.speed(miners.current(), now_ms);
-            room.attack(state, now_ms);
+        self.hub.with(|model, now_ms| {
+            model.speed(miners.current(), now_ms);
+            model.attack(state, now_ms);
         });
         if miners.is_held != was_held {
             self.tell_phones(*miners);
@@ -342,7 +342,7 @@ impl Controls {
         {
             let name = |typed| self.net.person(typed).ok().map(|person| person.name);
             let parties = Parties { from: name(from), to: name(to), more: 0, amount: amount.parse().ok() };
-            self.hub.with(|room, _| room.paid(txid, parties));
+            self.hub.with(|model, _| model.paid(txid, parties));
         }
         Ok(answer)
     }

@@ -16,7 +16,7 @@ use tally_primitives::sync::lock;
 use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::Event;
-use tally_stage::room::{Room, Setup};
+use tally_stage::view_model::{Setup, ViewModel};
 use tokio::sync::{Notify, broadcast};
 use tokio::time::{sleep, timeout};
 
@@ -34,7 +34,7 @@ pub(crate) const IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// Events are sent in batches. A page that is too slow loses batches and gets
 /// the whole state instead, so nothing piles up.
 pub(crate) struct Hub {
-    room: Mutex<Room>,
+    model: Mutex<ViewModel>,
     journal: Mutex<Journal>,
     nodes: Mutex<Vec<NodeState>>,
     /// Empty if the nodes run elsewhere.
@@ -47,7 +47,7 @@ pub(crate) struct Hub {
     last_use: Mutex<Option<Instant>>,
     /// Wakes the tasks in [`Hub::pause`].
     use_began: Notify,
-    /// Wakes the thread in [`Hub::wait_for_page`]. It belongs to the lock of `room`.
+    /// Wakes the thread in [`Hub::wait_for_page`]. It belongs to the lock of `model`.
     page_opened: Condvar,
     is_closing: AtomicBool,
     pub clock: Clock,
@@ -56,7 +56,7 @@ pub(crate) struct Hub {
 impl Hub {
     pub fn new(setup: Setup, auth: impl Fn(&str) -> Auth + Send + Sync + 'static) -> Arc<Hub> {
         Arc::new(Hub {
-            room: Mutex::new(Room::new(setup)),
+            model: Mutex::new(ViewModel::new(setup)),
             journal: Mutex::default(),
             nodes: Mutex::default(),
             layout: OnceLock::new(),
@@ -71,10 +71,10 @@ impl Hub {
         })
     }
 
-    /// Reads or changes the room. `action` also gets the time.
-    pub fn with<R>(&self, action: impl FnOnce(&mut Room, u64) -> R) -> R {
+    /// Reads or changes the view model. `action` also gets the time.
+    pub fn with<R>(&self, action: impl FnOnce(&mut ViewModel, u64) -> R) -> R {
         let now_ms = self.clock.now_ms();
-        action(&mut lock(&self.room), now_ms)
+        action(&mut lock(&self.model), now_ms)
     }
 
     /// Call this if the network has a directory on this machine.
@@ -95,11 +95,11 @@ impl Hub {
     /// Call this when nodes started, ended, or changed their addresses.
     pub fn set_nodes(&self, nodes: &[NodeState]) {
         *lock(&self.nodes) = nodes.to_vec();
-        self.with(|room, _| {
+        self.with(|model, _| {
             for (index, node) in nodes.iter().enumerate() {
                 let addresses = node.reachable();
                 let web = addresses.and_then(|addresses| addresses.web_url());
-                room.process(index, node.pid, addresses.map(|addresses| addresses.listen), web);
+                model.process(index, node.pid, addresses.map(|addresses| addresses.listen), web);
             }
         });
     }
@@ -111,7 +111,7 @@ impl Hub {
 
     /// As [`Hub::clients`], without the nodes that the room knows to hang: each call would wait for them.
     pub fn answering_clients(&self) -> Vec<(String, Client)> {
-        self.clients_where(|index| self.with(|room, _| room.node(index).is_some_and(|view| view.answers)))
+        self.clients_where(|index| self.with(|model, _| model.node(index).is_some_and(|view| view.answers)))
     }
 
     fn clients_where(&self, is_wanted: impl Fn(usize) -> bool) -> Vec<(String, Client)> {
@@ -132,10 +132,10 @@ impl Hub {
     /// What a node would answer, according to its events. `None` if the room does not know.
     pub fn health(&self, node: usize) -> Option<Health> {
         let warnings = lock(&self.warnings).get(&node)?.clone();
-        self.with(|room, _| {
-            let view = room.node(node).filter(|view| view.answers)?;
+        self.with(|model, _| {
+            let view = model.node(node).filter(|view| view.answers)?;
             let tip = view.tip?;
-            let work = room.work_at(&tip)?;
+            let work = model.work_at(&tip)?;
             let height = view.height?;
             Some(Health { height, headers: height, tip, work, peers: view.peers, waiting: view.mempool, warnings })
         })
@@ -157,7 +157,7 @@ impl Hub {
 
     /// Blocks until a page is open. False if the room closes.
     pub fn wait_for_page(&self) -> bool {
-        drop(self.page_opened.wait_while(lock(&self.room), |_| !self.is_watched() && !self.is_closing()));
+        drop(self.page_opened.wait_while(lock(&self.model), |_| !self.is_watched() && !self.is_closing()));
         !self.is_closing()
     }
 
@@ -196,15 +196,15 @@ impl Hub {
         }
 
         // Sent under the lock, so that a new page gets each event either as part of the state or after it.
-        self.with(|room, now_ms| {
-            if !is_watched || !room.waits_for_coins(now_ms) {
-                self.send(room, now_ms);
+        self.with(|model, now_ms| {
+            if !is_watched || !model.waits_for_coins(now_ms) {
+                self.send(model, now_ms);
             }
         });
     }
 
-    fn send(&self, room: &mut Room, now_ms: u64) {
-        let events = room.drain(now_ms);
+    fn send(&self, model: &mut ViewModel, now_ms: u64) {
+        let events = model.drain(now_ms);
         lock(&self.journal).hear(&events, lock(&self.nodes).len(), now_ms);
         if !events.is_empty() && self.is_watched() {
             // Fails if the last page was closed just now.
@@ -215,10 +215,10 @@ impl Hub {
     /// For a new page, or one that was too slow: a first batch with the whole state, and the batches after it.
     pub fn join(&self) -> (Arc<str>, broadcast::Receiver<Arc<str>>) {
         self.note_use();
-        self.with(|room, now_ms| {
+        self.with(|model, now_ms| {
             self.page_opened.notify_all();
-            self.send(room, now_ms);
-            let state = Event::State(Box::new(room.snapshot(now_ms)));
+            self.send(model, now_ms);
+            let state = Event::State(Box::new(model.snapshot(now_ms)));
             (json(&[state]), self.batches.subscribe())
         })
     }

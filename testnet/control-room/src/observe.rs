@@ -27,7 +27,7 @@ use tally_rpc::mempool::MempoolEntry;
 use tally_rpc::network::{Arrival, PeerInfo};
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
 use tally_stage::model::PulseKind;
-use tally_stage::room::{Ask, Decoded, Described, Report, Room, Sender};
+use tally_stage::view_model::{Ask, Decoded, Described, Report, Sender, ViewModel};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 
@@ -118,7 +118,7 @@ impl Observer {
                 // Whatever ended the connection, the answer is to open another one.
                 let _ = Session::open(&self, addresses, (self.hub.auth)(&node.name))
                     .and_then(|mut session| session.watch());
-                self.hub.with(|room, now_ms| room.no_answer(self.index, now_ms));
+                self.hub.with(|model, now_ms| model.no_answer(self.index, now_ms));
             }
             thread::sleep(PAUSE);
         }
@@ -218,10 +218,10 @@ impl<'a> Session<'a> {
         }
 
         let details = self.read_ahead(&event)?;
-        let ask = self.observer.hub.with(|room, now_ms| {
-            let ask = room.hear(self.observer.index, &event, now_ms);
+        let ask = self.observer.hub.with(|model, now_ms| {
+            let ask = model.hear(self.observer.index, &event, now_ms);
             if let Some(details) = &details {
-                details.show(room);
+                details.show(model);
             }
             ask
         });
@@ -275,9 +275,9 @@ impl<'a> Session<'a> {
             Err(_) => vec![Sender::Unknown; items.len()],
         };
 
-        self.observer.hub.with(|room, now_ms| {
+        self.observer.hub.with(|model, now_ms| {
             for ((kind, id), sender) in items.iter().zip(senders) {
-                room.reported(*kind, id, sender, self.observer.index, now_ms);
+                model.reported(*kind, id, sender, self.observer.index, now_ms);
             }
         });
         Ok(())
@@ -286,11 +286,11 @@ impl<'a> Session<'a> {
     /// Asks for the payer and the receiver of a payment, if the room does not know them yet.
     fn ask_who_pays(&self) -> Result<(), Over> {
         let node = self.observer.index;
-        let Some(txid) = self.observer.hub.with(|room, now_ms| room.payment_to_name(node, now_ms)) else {
+        let Some(txid) = self.observer.hub.with(|model, now_ms| model.payment_to_name(node, now_ms)) else {
             return Ok(());
         };
         if let Some(payment) = self.read_payment(&txid)? {
-            self.observer.hub.with(|room, _| payment.show(room));
+            self.observer.hub.with(|model, _| payment.show(model));
         }
         Ok(())
     }
@@ -309,7 +309,7 @@ impl<'a> Session<'a> {
     fn read_ahead(&mut self, event: &Event) -> Result<Option<PaymentDetails>, Over> {
         let Event::TransactionAccepted { txid, .. } = event else { return Ok(None) };
         let is_due = self.last_read_ahead.elapsed() >= READ_AHEAD_PAUSE;
-        if !is_due || !self.observer.hub.with(|room, _| room.is_new_in_rush_hour(txid)) {
+        if !is_due || !self.observer.hub.with(|model, _| model.is_new_in_rush_hour(txid)) {
             return Ok(None);
         }
 
@@ -335,7 +335,7 @@ impl<'a> Session<'a> {
             deployments: self.deployments()?,
         };
         self.observer.hub.set_warnings(self.observer.index, chain.warnings);
-        self.observer.hub.with(|room, _| room.report(self.observer.index, &report));
+        self.observer.hub.with(|model, _| model.report(self.observer.index, &report));
         Ok(())
     }
 
@@ -355,7 +355,7 @@ impl<'a> Session<'a> {
             let Some((hash, height)) = self.last_to_describe(&tip)? else {
                 continue;
             };
-            let missing = self.observer.hub.with(|room, now_ms| room.first_missing(hash, height, now_ms));
+            let missing = self.observer.hub.with(|model, now_ms| model.first_missing(hash, height, now_ms));
             if let Some(hash) = missing {
                 self.describe(hash)?;
             }
@@ -371,7 +371,7 @@ impl<'a> Session<'a> {
         }
         let above = tip.branchlen.saturating_sub(tip.connectedlen);
         let height = Height::new(tip.height.get().saturating_sub(above));
-        let is_recent = self.observer.hub.with(|room, _| room.is_recent(height));
+        let is_recent = self.observer.hub.with(|model, _| model.is_recent(height));
         if tip.connectedlen == 0 || above > MAX_HEADERS_ABOVE || !is_recent {
             return Ok(None);
         }
@@ -394,17 +394,17 @@ impl<'a> Session<'a> {
         for (txid, entry) in entries.iter().rev().take(PAYMENTS_AT_ONCE).rev() {
             let size = u32::try_from(entry.vsize).unwrap_or(u32::MAX);
             let node = self.observer.index;
-            self.observer.hub.with(|room, now_ms| room.waiting(node, *txid, entry.fees.base, size, now_ms));
+            self.observer.hub.with(|model, now_ms| model.waiting(node, *txid, entry.fees.base, size, now_ms));
         }
         Ok(())
     }
 
     fn is_crowd_payment(&self, txid: &Txid) -> bool {
-        self.observer.hub.with(|room, _| room.is_crowd_payment(txid))
+        self.observer.hub.with(|model, _| model.is_crowd_payment(txid))
     }
 
     fn wants(&self, hash: &BlockHash, height: Height) -> bool {
-        self.observer.hub.with(|room, now_ms| room.wants(hash, height, now_ms))
+        self.observer.hub.with(|model, now_ms| model.wants(hash, height, now_ms))
     }
 
     /// Reads a block, and those before it that the room does not know.
@@ -416,7 +416,7 @@ impl<'a> Session<'a> {
             };
             let block = self.read(&hash).inspect_err(|_| self.not_described(&hash))?;
             let below = Height::new(block.height.get().saturating_sub(1));
-            self.observer.hub.with(|room, now_ms| room.block(&block, now_ms));
+            self.observer.hub.with(|model, now_ms| model.block(&block, now_ms));
             next = block.prev.filter(|prev| self.wants(prev, below));
         }
         // The others are found by `ask_for_branches`.
@@ -425,7 +425,7 @@ impl<'a> Session<'a> {
     }
 
     fn not_described(&self, hash: &BlockHash) {
-        self.observer.hub.with(|room, _| room.not_described(hash));
+        self.observer.hub.with(|model, _| model.not_described(hash));
     }
 
     /// The owner of the reward, for a block whose coinbase names nobody.
@@ -491,11 +491,11 @@ struct PaymentDetails {
 }
 
 impl PaymentDetails {
-    fn show(&self, room: &mut Room) {
+    fn show(&self, model: &mut ViewModel) {
         let payment = decoded(&self.info);
-        room.learn_owners(&payment, &self.owners);
-        room.decoded(&payment);
-        room.link_versions(&payment, spent_coins(&self.info));
+        model.learn_owners(&payment, &self.owners);
+        model.decoded(&payment);
+        model.link_versions(&payment, spent_coins(&self.info));
     }
 }
 

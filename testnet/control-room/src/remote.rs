@@ -18,7 +18,7 @@ use tally_process::server::{ServerAddress, parse_rpc_url};
 use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::NetworkView;
-use tally_stage::room::Setup;
+use tally_stage::view_model::Setup;
 use tally_testnet_core::topology::Link;
 use tally_tls::server::ServerCertificate;
 use tally_web::security::AllowedHosts;

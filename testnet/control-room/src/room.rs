@@ -9,7 +9,7 @@ use tally_net::testnet::{Survey, Testnet};
 use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_stage::model::{NetworkView, WalletView};
-use tally_stage::room::Setup;
+use tally_stage::view_model::Setup;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::{self, Link};
@@ -114,7 +114,7 @@ impl ControlRoom {
     /// Call this when nodes started, ended, or changed their addresses, or when people came.
     pub fn network_changed(&self, state: &State, people: &[Person]) {
         let wallets = wallet_views(people, state.nodes.len());
-        self.controls.hub.with(|room, _| room.set_wallets(wallets));
+        self.controls.hub.with(|model, _| model.set_wallets(wallets));
         if let Some(class) = &self.controls.class {
             class.set_network(&state.nodes, people);
         }
@@ -136,7 +136,7 @@ impl ControlRoom {
     }
 
     pub fn show_state(&self, state: &NetworkState) {
-        self.controls.hub.with(|room, _| room.set_condition(state.sentences()));
+        self.controls.hub.with(|model, _| model.set_condition(state.sentences()));
     }
 
     /// One line for each payment and reorg since the last call.
@@ -145,7 +145,7 @@ impl ControlRoom {
     }
 
     pub fn say(&self, said: LocalizedMessage) {
-        self.controls.hub.with(|room, _| room.say(said));
+        self.controls.hub.with(|model, _| model.say(said));
     }
 
     /// Looks after the links and the attack. Returns a message for the user, if there is one. Call it often.

@@ -24,7 +24,7 @@ use tally_process::threads;
 use tally_rpc::address::AddressUtxo;
 use tally_rpc::client::{Client, ClientError};
 use tally_stage::model::{CrowdView, FeeChoices};
-use tally_stage::room::{Parties, Room};
+use tally_stage::view_model::{Parties, ViewModel};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::crowd::{BLOCK_CAP, BUDGET_TALLY, Crowd, CrowdCoin};
 use tally_testnet_core::refusal::Refusal;
@@ -182,7 +182,7 @@ impl RushHour {
         while missing > 0
             && let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, missing)?
         {
-            self.hub.with(|room, _| room.ordered(hash, blocks));
+            self.hub.with(|model, _| model.ordered(hash, blocks));
             missing -= blocks;
         }
         Ok(())
@@ -197,9 +197,9 @@ impl RushHour {
 
         let parties =
             Parties { from: Some(MINER.to_owned()), to: Some("crowd".to_owned()), more: 0, amount: Some(budget.value) };
-        self.hub.with(|room, _| {
-            room.paid(budget.outpoint.txid, parties);
-            room.forget_crowd_payments();
+        self.hub.with(|model, _| {
+            model.paid(budget.outpoint.txid, parties);
+            model.forget_crowd_payments();
         });
         self.send(&[active.crowd.split(budget)], node).map_err(failed)?;
 
@@ -227,7 +227,7 @@ impl RushHour {
                 continue;
             }
 
-            let stamps = self.hub.with(|room, _| stamps(room));
+            let stamps = self.hub.with(|model, _| stamps(model));
             let has_changed = stamps != known;
             known = stamps;
 
@@ -274,7 +274,7 @@ impl RushHour {
 
     fn send(&self, transactions: &[Transaction], node: &Node) -> Result<(), ClientError> {
         // The room must know the ids before the node reports them.
-        self.hub.with(|room, _| room.hide_crowd_payments(transactions.iter().map(Transaction::txid)));
+        self.hub.with(|model, _| model.hide_crowd_payments(transactions.iter().map(Transaction::txid)));
 
         for transaction in transactions {
             node.client.send_raw_transaction(&hex::encode(encode::encode(transaction)))?;
@@ -303,10 +303,10 @@ impl RushHour {
 
     /// Shows the queue of the first node that answers. If none does, the page keeps the last one.
     fn show(&self, state: &State) {
-        let Some(active) = &state.active else { return self.hub.with(|room, _| room.set_crowd(None)) };
+        let Some(active) = &state.active else { return self.hub.with(|model, _| model.set_crowd(None)) };
 
         if let Some(view) = self.answering_nodes().iter().find_map(|node| read_view(&active.crowd, node).ok()) {
-            self.hub.with(|room, _| room.set_crowd(Some(view)));
+            self.hub.with(|model, _| model.set_crowd(Some(view)));
         }
     }
 
@@ -356,7 +356,7 @@ fn crowd_coin(coin: &AddressUtxo) -> CrowdCoin {
 }
 
 /// The nodes that answer.
-fn stamps(room: &Room) -> Vec<NodeStamp> {
-    let nodes = (0..).map_while(|index| room.node(index));
+fn stamps(model: &ViewModel) -> Vec<NodeStamp> {
+    let nodes = (0..).map_while(|index| model.node(index));
     nodes.filter(|node| node.answers).map(|node| NodeStamp { pid: node.pid, tip: node.tip }).collect()
 }

@@ -302,7 +302,7 @@ async fn scene(State(app): State<App>, Path(page): Path<PageId>, request: Reques
 
 async fn state(State(app): State<App>, request: Parts) -> Response {
     app.hub.note_use();
-    let mut state = app.hub.with(|room, now_ms| room.snapshot(now_ms));
+    let mut state = app.hub.with(|model, now_ms| model.snapshot(now_ms));
 
     if let Some(links) = ForwardedLinks::for_request(&request, app.address) {
         for node in state.nodes.iter_mut().filter(|node| node.web.is_some()) {

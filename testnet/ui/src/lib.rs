@@ -4,18 +4,18 @@
 //! This crate is the inside of a program. Its API may change in any version.
 //!
 //! **Forbids** to know where the network is: sockets, processes, files and clocks. Whoever owns the network feeds the
-//! [`room::Room`] with what the nodes tell, gives its events to the page, and carries out the page's controls.
+//! [`view_model::ViewModel`] with what the nodes tell, gives its events to the page, and carries out the page's controls.
 //!
 //! A module imports only from those above it in this table:
 //!
 //! | module | content |
 //! |---|---|
 //! | [`model`] | the JSON that the page gets |
-//! | [`room`] | what the page shows, as state |
+//! | [`view_model`] | what the page shows, as state |
 //! | [`scripts`] | prepares the scripts for a browser: one by one, or joined |
 //! | [`page`] | HTML, scripts and styles |
 
 pub mod model;
 pub mod page;
-pub mod room;
 pub mod scripts;
+pub mod view_model;

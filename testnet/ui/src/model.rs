@@ -41,7 +41,7 @@ pub struct Snapshot {
     /// The network's state in the words of `testnet status`, the headline first. Only `testnet up` reports it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub condition: Vec<Sentence>,
-    /// When the room was opened; 0 if it has not seen a block yet.
+    /// When the model was created; 0 if it has not seen a block yet.
     pub opened_ms: u64,
     /// The newest change of the rules, if the network can adopt one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -347,7 +347,7 @@ pub struct PileView {
     pub is_reward: bool,
 }
 
-/// A task for people who try things out, see [`crate::room::missions`].
+/// A task for people who try things out, see [`crate::view_model::missions`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MissionView {
     pub name: String,

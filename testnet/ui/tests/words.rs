@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use tally_stage::room::missions::MISSIONS;
+use tally_stage::view_model::missions::MISSIONS;
 use tally_testnet_core::languages::FILES;
 
 /// Names of files look like keys.

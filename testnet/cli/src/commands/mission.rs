@@ -13,7 +13,7 @@ use tally_process::arguments;
 use tally_process::table::Table;
 use tally_room::access;
 use tally_stage::model::MissionView;
-use tally_stage::room::missions::{MISSIONS, Mission, find};
+use tally_stage::view_model::missions::{MISSIONS, Mission, find};
 use tally_testnet_core::languages::{Language, LocalizedMessage};
 
 use super::CommonArgs;

@@ -5,7 +5,7 @@ use tally_net::network::Addresses;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::Auth;
 use tally_stage::model::NetworkView;
-use tally_stage::room::Setup;
+use tally_stage::view_model::Setup;
 
 use super::*;
 

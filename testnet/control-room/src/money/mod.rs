@@ -13,7 +13,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::{Program, Wallet};
 use tally_primitives::params::Params;
 use tally_rpc::client::{Client, ClientError, Timeouts};
-use tally_stage::room::Room;
+use tally_stage::view_model::ViewModel;
 use tally_wallet_core::keys::{Account, Keychain};
 
 use crate::hub::Hub;
@@ -63,7 +63,7 @@ impl Money {
     pub fn follow(mut self) {
         let mut people: BTreeMap<String, Person> = BTreeMap::new();
         while self.hub.wait_for_page() {
-            for wallet in self.hub.with(Room::wallets_to_ask) {
+            for wallet in self.hub.with(ViewModel::wallets_to_ask) {
                 let person = people.entry(wallet.name).or_default();
                 person.home_node = wallet.node;
                 person.due = Some(Instant::now());
@@ -75,7 +75,7 @@ impl Money {
             }
 
             if !people.values().any(Person::is_due) {
-                self.hub.with(|room, _| room.wallets_answered());
+                self.hub.with(|model, _| model.wallets_answered());
                 thread::sleep(PAUSE);
             }
         }
@@ -113,7 +113,7 @@ impl Money {
 
         for (index, node) in nodes.iter().enumerate().cycle().skip(person.home_node).take(nodes.len()) {
             let Some(url) = node.reachable().map(|addresses| addresses.rpc_url()) else { continue };
-            if self.hub.with(|room, _| room.node(index).is_none_or(|view| !view.answers)) {
+            if self.hub.with(|model, _| model.node(index).is_none_or(|view| !view.answers)) {
                 continue;
             }
             if self.clients.get(&index).is_none_or(|client| client.url() != url) {
@@ -123,9 +123,9 @@ impl Money {
             match follower.advance(&self.clients[&index]) {
                 Ok(Some(coins)) => {
                     let addresses = follower.take_used();
-                    self.hub.with(|room, _| {
-                        room.set_coin_counts(name, Some(coins.tip), &coins.listed, &coins.unlisted);
-                        room.learn_addresses(name, &addresses);
+                    self.hub.with(|model, _| {
+                        model.set_coin_counts(name, Some(coins.tip), &coins.listed, &coins.unlisted);
+                        model.learn_addresses(name, &addresses);
                     });
                     return None;
                 }

@@ -20,8 +20,8 @@ use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
 use tally_stage::model::NetworkView;
 use tally_stage::page::content;
-use tally_stage::room::Setup;
 use tally_stage::scripts::Script;
+use tally_stage::view_model::Setup;
 use tally_testnet_core::attack::{AttackState, Phase};
 use tally_testnet_core::languages::LocalizedMessage;
 use tungstenite::client::IntoClientRequest;
@@ -225,7 +225,7 @@ fn a_visitors_events_end_with_the_token() {
     fixture
         .controls
         .hub
-        .with(|room, _| room.say(LocalizedMessage::new("notice.stopped", json!({ "name": "x", "command": "y" }))));
+        .with(|model, _| model.say(LocalizedMessage::new("notice.stopped", json!({ "name": "x", "command": "y" }))));
     assert!(!events.any(|line| line.starts_with("data: [")));
 }
 
@@ -438,7 +438,7 @@ fn the_stream_starts_with_the_state() {
     let mut messages = Messages::open(&fixture);
     let first = messages.next();
     assert_eq!((first.len(), &first[0]["type"]), (1, &json!("state")));
-    fixture.controls.hub.with(|room, _| room.notice("it <b>happens</b>\n\n"));
+    fixture.controls.hub.with(|model, _| model.notice("it <b>happens</b>\n\n"));
     assert_eq!(messages.next(), [json!({ "type": "notice", "text": "it <b>happens</b>\n\n" })]);
 }
 
@@ -460,7 +460,7 @@ fn a_websocket_gets_the_same_events() {
         serde_json::from_str(message.to_text().expect("text")).expect("JSON")
     };
     assert_eq!(next()[0]["type"], "state");
-    fixture.controls.hub.with(|room, _| room.notice("it happens"));
+    fixture.controls.hub.with(|model, _| model.notice("it happens"));
     assert_eq!(next(), json!([{ "type": "notice", "text": "it happens" }]));
 }
 
@@ -473,7 +473,7 @@ fn a_slow_page_gets_the_state_instead_of_events() {
     let text = "x".repeat(100_000);
     let mut sent = 0;
     for _ in 0..600 {
-        fixture.controls.hub.with(|room, _| room.notice(&text));
+        fixture.controls.hub.with(|model, _| model.notice(&text));
         fixture.controls.hub.flush();
         sent += text.len();
     }
@@ -484,7 +484,7 @@ fn a_slow_page_gets_the_state_instead_of_events() {
     }
     assert!(messages.read < sent / 2, "{} of {sent} bytes were kept", messages.read);
     loop {
-        fixture.controls.hub.with(|room, _| room.notice("last"));
+        fixture.controls.hub.with(|model, _| model.notice("last"));
         fixture.controls.hub.flush();
         let mut rest = std::iter::repeat_with(|| messages.next()[0].clone());
         // While it reads old batches, it may be too slow again. Then the state replaces this notice, too.

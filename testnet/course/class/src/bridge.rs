@@ -24,8 +24,8 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_process::system::raise_open_files;
 use tally_stage::model::{ClassView, ClassWarning, PulseKind, Reached};
-use tally_stage::room::Room;
-use tally_stage::room::phones::PhoneReport;
+use tally_stage::view_model::ViewModel;
+use tally_stage::view_model::phones::PhoneReport;
 use tally_testnet_core::topology::Link;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -357,7 +357,7 @@ impl ClassBridge {
     }
 
     /// Looks after the class as long as the server runs. `on_stage` lends the state of the page.
-    pub async fn run(self: Arc<ClassBridge>, on_stage: impl Fn(&dyn Fn(&mut Room, u64))) {
+    pub async fn run(self: Arc<ClassBridge>, on_stage: impl Fn(&dyn Fn(&mut ViewModel, u64))) {
         let _ = self.runtime.set(Handle::current());
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -370,7 +370,7 @@ impl ClassBridge {
     }
 
     /// Tells the stage what has changed.
-    fn show(&self, on_stage: impl Fn(&dyn Fn(&mut Room, u64))) {
+    fn show(&self, on_stage: impl Fn(&dyn Fn(&mut ViewModel, u64))) {
         let now_ms = self.clock.now_ms();
         let (news, report) = {
             let mut state = lock(&self.state);
@@ -387,15 +387,15 @@ impl ClassBridge {
         };
 
         let height = Cell::new(None);
-        on_stage(&|room, now_ms| {
-            height.set((0..self.plan.nodes).filter_map(|node| room.node(node)?.height).max());
+        on_stage(&|model, now_ms| {
+            height.set((0..self.plan.nodes).filter_map(|node| model.node(node)?.height).max());
             if let Some((phones, cables, view)) = &report {
-                room.set_phones(phones, cables);
-                room.set_class(view.clone());
+                model.set_phones(phones, cables);
+                model.set_class(view.clone());
             }
             for (to, from, one) in news.iter().copied() {
-                room.relayed(PulseKind::Block, &one.tip.to_string(), from, to, now_ms);
-                room.tip(to, one.tip, one.height, 0);
+                model.relayed(PulseKind::Block, &one.tip.to_string(), from, to, now_ms);
+                model.tip(to, one.tip, one.height, 0);
             }
         });
 

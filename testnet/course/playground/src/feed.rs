@@ -12,7 +12,7 @@ use tally_sim::network::address::address_of;
 use tally_sim::play::{Person, Play};
 use tally_sim::world::news::{Item, News, What};
 use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
-use tally_stage::room::{Ask, Parties, Report, Room, Setup};
+use tally_stage::view_model::{Ask, Parties, Report, Setup, ViewModel};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::topology::Link;
 
@@ -26,7 +26,7 @@ const NETWORK: &str = "playground";
 
 /// The network as the page shows it.
 pub struct Stage {
-    pub(crate) room: Room,
+    pub(crate) model: ViewModel,
     /// The nodes of the network. Those of attackers come after them, and are not on the stage.
     nodes: usize,
     /// Nodes that must be asked for their state again.
@@ -36,7 +36,7 @@ pub struct Stage {
 impl Stage {
     pub fn new(play: &mut Play) -> Stage {
         let nodes = play.settings().nodes;
-        let mut stage = Stage { room: Room::new(setup(play)), nodes, changed: BTreeSet::new() };
+        let mut stage = Stage { model: ViewModel::new(setup(play)), nodes, changed: BTreeSet::new() };
         // What happened before is part of the state that is read now.
         play.take_news();
         stage.read_everything(play);
@@ -52,7 +52,7 @@ impl Stage {
             self.report(play, node);
         }
         self.show_rules(play);
-        self.room.check_missions(play.date_ms(play.now_ms()));
+        self.model.check_missions(play.date_ms(play.now_ms()));
     }
 
     /// Each block may move a change of the rules on.
@@ -60,22 +60,22 @@ impl Stage {
         let chains = (0..self.nodes).filter_map(|node| play.world().node(node)).map(|node| node.chain());
         let chains = chains.filter(|chain| !chain.params().deployments.is_empty());
         if let Some(best) = chains.max_by_key(|chain| chain.tip().work) {
-            self.room.learn_rules(best.tip().height, &best.describe_deployments());
+            self.model.learn_rules(best.tip().height, &best.describe_deployments());
         }
     }
 
     /// Call this when the user has done something, with the answer.
     pub fn user_acted(&mut self, play: &Play, answer: &Answer) {
-        self.room.user_acts(play.date_ms(play.now_ms()));
+        self.model.user_acts(play.date_ms(play.now_ms()));
         if let Answer::Mined { hash, blocks, .. } = answer {
-            self.room.ordered(*hash, *blocks);
+            self.model.ordered(*hash, *blocks);
         }
     }
 
     fn read_wallets(&mut self, play: &Play) {
         for (index, person) in play.people().iter().enumerate() {
             if let Some(coins) = play.coins(index) {
-                self.room.set_coins(person.name, &coins);
+                self.model.set_coins(person.name, &coins);
             }
         }
     }
@@ -83,11 +83,11 @@ impl Stage {
     /// The events since the last call.
     pub fn drain(&mut self, play: &Play) -> Vec<Event> {
         let now_ms = play.date_ms(play.now_ms());
-        let mut events = self.room.drain(now_ms);
-        // Only now does the room know whether money has moved.
-        if !self.room.wallets_to_ask(now_ms).is_empty() {
+        let mut events = self.model.drain(now_ms);
+        // Only now does the model know whether money has moved.
+        if !self.model.wallets_to_ask(now_ms).is_empty() {
             self.read_wallets(play);
-            events.extend(self.room.drain(now_ms));
+            events.extend(self.model.drain(now_ms));
         }
         events
     }
@@ -97,13 +97,13 @@ impl Stage {
         let now_ms = play.date_ms(play.now_ms());
         self.read_wallets(play);
         // The state contains what these would tell.
-        self.room.drain(now_ms);
-        vec![Event::State(Box::new(self.room.snapshot(now_ms)))]
+        self.model.drain(now_ms);
+        vec![Event::State(Box::new(self.model.snapshot(now_ms)))]
     }
 
     /// Call this after an action, which may have changed hash rates or the miners' speed.
     pub fn settings_changed(&mut self, play: &Play) {
-        self.room.speed(f64::from(play.speed_percent()) / 100.0, play.date_ms(play.now_ms()));
+        self.model.speed(f64::from(play.speed_percent()) / 100.0, play.date_ms(play.now_ms()));
         (0..self.nodes).for_each(|node| self.report(play, node));
     }
 
@@ -111,17 +111,17 @@ impl Stage {
         match what {
             What::Node { node, event } if node < self.nodes => self.heard(play, node, event, now_ms),
             What::Started { node } if node < self.nodes => self.started(node),
-            What::Died { node } if node < self.nodes => self.room.process(node, None, None, None),
+            What::Died { node } if node < self.nodes => self.model.process(node, None, None, None),
             What::Mined { node, hash, .. } => self.arrived(Item::Block(hash), None, node, now_ms),
             What::Arrived { item, from, to } => self.arrived(item, Some(from), to, now_ms),
             What::Paid { txid, from, to, amount, node, by_chance } => {
                 let name = |person: usize| play.people().get(person).map(|person: &Person| person.name.to_owned());
                 self.arrived(Item::Payment(txid), None, node, now_ms);
-                self.room.paid(txid, Parties { from: name(from), to: name(to), more: 0, amount: Some(amount) });
+                self.model.paid(txid, Parties { from: name(from), to: name(to), more: 0, amount: Some(amount) });
                 if by_chance {
-                    self.room.paid_by_chance(&txid);
+                    self.model.paid_by_chance(&txid);
                 } else {
-                    self.room.keep(txid);
+                    self.model.keep(txid);
                 }
             }
             What::Cut { a, b, cut } => self.cut(play, a, b, cut),
@@ -133,7 +133,7 @@ impl Stage {
 
     /// A node told something to its subscribers.
     fn heard(&mut self, play: &Play, node: usize, event: NodeEvent, now_ms: u64) {
-        match self.room.hear(node, &event, now_ms) {
+        match self.model.hear(node, &event, now_ms) {
             Some(Ask::Block(hash, height)) => self.describe(play, node, hash, height, now_ms),
             Some(Ask::State | Ask::Everything) => {
                 self.changed.insert(node);
@@ -149,20 +149,20 @@ impl Stage {
                 Item::Block(hash) => (PulseKind::Block, hash.to_string()),
                 Item::Payment(txid) => (PulseKind::Payment, txid.to_string()),
             };
-            self.room.relayed(kind, &id, from.filter(|from| *from < self.nodes), to, now_ms);
+            self.model.relayed(kind, &id, from.filter(|from| *from < self.nodes), to, now_ms);
         }
     }
 
     fn started(&mut self, node: usize) {
         // There are no processes here. The stage only asks whether there is a number, and whether it changed.
         let pid = u32::try_from(node + 1).ok();
-        self.room.process(node, pid, Some(address_of(node)), None);
+        self.model.process(node, pid, Some(address_of(node)), None);
         self.changed.insert(node);
     }
 
     fn cut(&mut self, play: &Play, a: usize, b: usize, cut: bool) {
         let links = play.links().iter().copied().filter(|link| *link == (a, b) || *link == (b, a));
-        links.for_each(|(from, to)| self.room.cut(Link { from, to }, cut));
+        links.for_each(|(from, to)| self.model.cut(Link { from, to }, cut));
     }
 
     /// Describes a block of a node, and those below it that the stage does not know.
@@ -172,28 +172,28 @@ impl Stage {
         };
         let mut next = Some((hash, height));
         for _ in 0..BLOCKS_AT_ONCE {
-            let Some((hash, height)) = next.filter(|(hash, height)| self.room.wants(hash, *height, now_ms)) else {
+            let Some((hash, height)) = next.filter(|(hash, height)| self.model.wants(hash, *height, now_ms)) else {
                 return;
             };
             let Some(block) = inside::describe_block(chain, &hash) else {
-                return self.room.not_described(&hash);
+                return self.model.not_described(&hash);
             };
             next = block.prev.zip(height.get().checked_sub(1).map(Height::new));
-            self.room.block(&block, now_ms);
+            self.model.block(&block, now_ms);
         }
     }
 
     fn show_attackers(&mut self, play: &Play, now_ms: u64) {
         // Our own types can always be written as JSON.
-        self.room.attack(play.attack().cloned(), now_ms);
+        self.model.attack(play.attack().cloned(), now_ms);
         if let Some((host, hash, height)) = play.published_by_pool() {
             // The stage learns other blocks from the nodes that follow them.
             self.describe(play, host, hash, height, now_ms);
         }
         let selfish = play.selfish().filter(|pool| !pool.is_over);
-        self.room.selfish(selfish.map(|pool| pool.shown.clone()), now_ms);
+        self.model.selfish(selfish.map(|pool| pool.shown.clone()), now_ms);
         let eclipse = play.eclipse().filter(|siege| !siege.is_over);
-        self.room.eclipse(eclipse.map(|siege| siege.shown.clone()));
+        self.model.eclipse(eclipse.map(|siege| siege.shown.clone()));
     }
 
     fn report(&mut self, play: &Play, node: usize) {
@@ -218,21 +218,21 @@ impl Stage {
             limit: Some(f64::from(play.share(node)) * play.hashes_per_share()),
             hashrate: play.hash_rate(node),
         };
-        self.room.report(node, &report);
+        self.model.report(node, &report);
     }
 
     /// Asks all nodes for everything: at the beginning, and when news were lost.
     fn read_everything(&mut self, play: &Play) {
         let now_ms = play.date_ms(play.now_ms());
-        self.room.speed(f64::from(play.speed_percent()) / 100.0, now_ms);
+        self.model.speed(f64::from(play.speed_percent()) / 100.0, now_ms);
         for node in 0..self.nodes {
             let Some(running) = play.world().node(node) else {
-                self.room.process(node, None, None, None);
+                self.model.process(node, None, None, None);
                 continue;
             };
             self.started(node);
             if let Some(region) = play.region(node) {
-                self.room.place(node, region.name());
+                self.model.place(node, region.name());
             }
             let tip = running.chain().tip();
             self.describe(play, node, tip.hash, tip.height, now_ms);
@@ -241,7 +241,7 @@ impl Stage {
             self.report(play, node);
         }
         for (from, to) in play.links().iter().copied() {
-            self.room.cut(Link { from, to }, play.is_cut(from, to));
+            self.model.cut(Link { from, to }, play.is_cut(from, to));
         }
         self.show_attackers(play, now_ms);
     }

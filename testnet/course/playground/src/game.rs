@@ -44,7 +44,7 @@ impl Game {
     fn with(mut play: Play, link: Story) -> Game {
         let mut stage = Stage::new(&mut play);
         // The link has caused what happens until its moment, so that does not count for missions.
-        stage.room.missions_begin_after(play.date_ms(link.look_at_ms));
+        stage.model.missions_begin_after(play.date_ms(link.look_at_ms));
         let is_other = play.differs_from(&link);
         Game { play, stage, drafts: Drafts::default(), link, is_warned: false, is_other }
     }
@@ -91,7 +91,7 @@ impl Game {
             return Ok(control.reply(&self.drafts.offer(&self.play, changed)));
         }
         if let Action::Reopen { missions } = &control {
-            self.stage.room.reopen_missions(missions, self.play.date_ms(self.play.now_ms()))?;
+            self.stage.model.reopen_missions(missions, self.play.date_ms(self.play.now_ms()))?;
             return Ok(control.reply(&Answer::Done {}));
         }
         let answer = controls::carry_out(&mut self.play, &control)?;
@@ -115,7 +115,7 @@ impl Game {
         }
         if let Some(refusal) = self.play.refused().filter(|_| !self.is_warned) {
             // The same action was possible in the same world, so somebody has changed the link's text.
-            self.stage.room.say(LocalizedMessage::new("refusal.link-ends", json!({ "reason": refusal.said() })));
+            self.stage.model.say(LocalizedMessage::new("refusal.link-ends", json!({ "reason": refusal.said() })));
             self.is_warned = true;
         }
         if silent {

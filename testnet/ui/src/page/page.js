@@ -28,7 +28,7 @@ import { Question } from "./course/class/question.js";
 import { Race } from "./details/race.js";
 import { show } from "./state/show.js";
 import { Signing } from "./course/demos/signing.js";
-import { Room } from "./state/state.js";
+import { ViewModel } from "./state/state.js";
 import { Story } from "./stage/story.js";
 import { tales } from "./course/demos/tales.js";
 import { Tree, branchesInWords, legend } from "./details/tree.js";
@@ -109,11 +109,11 @@ export class Page {
     constructor(source) {
         document.documentElement.lang = language;
         translate(document);
-        this.room = new Room(source);
+        this.model = new ViewModel(source);
         this.chosen = null;
         this.view = "stage";
         this.schedule = onceAFrame(() => this.draw());
-        this.room.onChange = this.schedule;
+        this.model.onChange = this.schedule;
         this.makeStage(source);
         this.makeDetails();
         legend();
@@ -154,13 +154,13 @@ export class Page {
     }
 
     makeStage(source) {
-        const { room } = this;
-        this.controls = new Controls(room, source);
+        const { model } = this;
+        this.controls = new Controls(model, source);
         /** Everything on the stage is drawn from this. @type {import("./state/show.js").Shown | null} */
         this.shown = null;
-        this.network = new Network(room, this.controls);
-        this.pulses = new Pulses(this.network, room);
-        this.opened = new Opened(room, source, (thing) => {
+        this.network = new Network(model, this.controls);
+        this.pulses = new Pulses(this.network, model);
+        this.opened = new Opened(model, source, (thing) => {
             this.choose(thing && thing.kind !== "node" ? thing.id : null);
             if (thing?.kind !== "node" && !source.inside) this.network.chosen.choose(null);
         });
@@ -168,24 +168,24 @@ export class Page {
         this.network.onNode = source.inside
             ? (name) => source.inside(name)
             : (_, index) => (index === null ? this.opened.close() : this.opened.open("node", index));
-        this.chain = new Chain(room, (hash) => this.opened.open("block", hash));
+        this.chain = new Chain(model, (hash) => this.opened.open("block", hash));
         this.doubleSpend = new DoubleSpend();
-        this.story = new Story(room, this.controls, (txid) => this.opened.open("payment", txid));
-        this.feeChoice = new FeeChoice(room);
-        this.question = new Question(room, source);
-        this.card = new Card(room, this.question, this.controls.can, () => this.pulses.moving.length === 0);
-        this.bar = new Bar(room, this.controls, this.card);
-        this.ending = new Ending(room, this.card);
-        this.welcome = new Welcome(room, this.card);
-        this.class = new ClassView(room);
+        this.story = new Story(model, this.controls, (txid) => this.opened.open("payment", txid));
+        this.feeChoice = new FeeChoice(model);
+        this.question = new Question(model, source);
+        this.card = new Card(model, this.question, this.controls.can, () => this.pulses.moving.length === 0);
+        this.bar = new Bar(model, this.controls, this.card);
+        this.ending = new Ending(model, this.card);
+        this.welcome = new Welcome(model, this.card);
+        this.class = new ClassView(model);
         const first = {
             hash: new Hashing(this.question),
-            signature: new Signing(room, source),
-            break: new Breaking(room, source, this.question),
+            signature: new Signing(model, source),
+            break: new Breaking(model, source, this.question),
         };
         /** By the names of their views. @type {Record<string, Step>} */
         this.steps = { start: this.welcome, class: this.class, ...first, ...tales() };
-        this.missions = new Missions(room, this.controls.can);
+        this.missions = new Missions(model, this.controls.can);
         this.network.onFit = () => {
             this.pulses.resize();
             this.redraw("shape");
@@ -193,27 +193,27 @@ export class Page {
     }
 
     makeDetails() {
-        const { room } = this;
-        this.tree = new Tree(room, (hash) => {
+        const { model } = this;
+        this.tree = new Tree(model, (hash) => {
             if (hash) this.payments.deselect();
             this.choose(hash);
         });
-        this.payments = new Payments(room, this.controls, (txid) => {
+        this.payments = new Payments(model, this.controls, (txid) => {
             if (txid && this.tree.selected) this.tree.select(this.tree.selected);
             this.choose(txid);
         });
-        this.nodes = new Nodes(room, this.controls);
-        this.shares = new Shares(room);
-        this.intervals = new Clock(room);
-        this.race = new Race(room);
+        this.nodes = new Nodes(model, this.controls);
+        this.shares = new Shares(model);
+        this.intervals = new Clock(model);
+        this.race = new Race(model);
     }
 
     /** Greets a newcomer, unless the address names a view. A real network opens on the stage, or on its class. */
     greet() {
         const isNew = !kept(VISITED);
         keep(VISITED, "yes");
-        this.isGreeting = isNew && location.hash === "" && this.room.source.allowed;
-        if (this.isGreeting && this.room.source.isSimulated) this.replaceView("start");
+        this.isGreeting = isNew && location.hash === "" && this.model.source.allowed;
+        if (this.isGreeting && this.model.source.isSimulated) this.replaceView("start");
     }
 
     replaceView(name) {
@@ -229,12 +229,12 @@ export class Page {
         for (const event of events) {
             if (event.type === "state") {
                 this.connected(true);
-                if (this.room.isElsewhere(event)) this.jump(event.time_ms);
+                if (this.model.isElsewhere(event)) this.jump(event.time_ms);
             }
-            this.room.apply(event);
+            this.model.apply(event);
         }
         // A hidden page does not draw, so its pulses would pile up.
-        if (document.hidden) this.room.pulses.length = 0;
+        if (document.hidden) this.model.pulses.length = 0;
         this.schedule();
     }
 
@@ -242,7 +242,7 @@ export class Page {
      * Forgets what happened after this time, because the next state is from an earlier moment or of another network.
      */
     jump(ms) {
-        this.room.forgetAfter(ms);
+        this.model.forgetAfter(ms);
         this.still();
         this.pulses.clear();
         this.card.forget();
@@ -274,7 +274,7 @@ export class Page {
 
     /** Chooses a node by its name, as a click on it does; null ends the choice. */
     chooseNode(name) {
-        const node = [...this.room.nodes.values()].find((one) => one.name === name);
+        const node = [...this.model.nodes.values()].find((one) => one.name === name);
         if ((node?.index ?? null) !== this.network.chosen.node) this.network.chosen.choose(node?.index ?? null);
     }
 
@@ -298,7 +298,7 @@ export class Page {
     /** Shows the way of a block or a payment through the network. */
     choose(id) {
         this.chosen = id;
-        this.network.showWay(id ? this.room.ways.get(id) : null);
+        this.network.showWay(id ? this.model.ways.get(id) : null);
     }
 
     show(view) {
@@ -330,43 +330,43 @@ export class Page {
         const step = this.steps[this.view];
         if (step || this.view !== "stage") return step?.forward() ?? false;
         // A scene starts when the first message has come.
-        return !this.shown || this.card.forward() || this.ending.forward() || (this.room.source.forward?.() ?? false);
+        return !this.shown || this.card.forward() || this.ending.forward() || (this.model.source.forward?.() ?? false);
     }
 
     redraw(part = "all") {
-        this.room.touch(part);
-        this.room.touch("blocks");
+        this.model.touch(part);
+        this.model.touch("blocks");
     }
 
     /** Updates what changes without an event: clocks, and what the audience has read. */
     tick() {
         if (!this.shown) return;
-        if (this.room.moments.pass(this.room)) this.redraw();
+        if (this.model.moments.pass(this.model)) this.redraw();
         if (this.view === "details") this.intervals.tick();
         this.card.draw();
     }
 
     draw() {
-        const { room } = this;
+        const { model } = this;
         // Nothing is known before the first message.
-        if (!room.network) return this.speak(parts("sentence.looking"));
-        const is = (...names) => room.dirty.has("all") || names.some((name) => room.dirty.has(name));
+        if (!model.network) return this.speak(parts("sentence.looking"));
+        const is = (...names) => model.dirty.has("all") || names.some((name) => model.dirty.has(name));
         const isFirst = !this.shown;
-        room.look();
-        this.shown = show(room);
+        model.look();
+        this.shown = show(model);
         this.speak(document.body.dataset.connection === "lost" ? parts(this.why) : this.shown.sentence);
-        document.body.classList.toggle("busy", room.moments.isFast);
-        if (Boolean(this.shown.attacker) !== Boolean(this.network.enemy)) room.touch("places");
+        document.body.classList.toggle("busy", model.moments.isFast);
+        if (Boolean(this.shown.attacker) !== Boolean(this.network.enemy)) model.touch("places");
         this.network.enemy = this.shown.attacker;
-        if (room.dirty.has("shape") || room.dirty.has("places")) this.network.build();
-        if (room.dirty.has("shape")) {
+        if (model.dirty.has("shape") || model.dirty.has("places")) this.network.build();
+        if (model.dirty.has("shape")) {
             this.nodes.build();
             this.controls.build();
             if (this.chosen) this.choose(this.chosen);
         }
         if (is("pulses")) {
-            this.pulses.add(room.pulses.splice(0));
-            if (this.chosen) this.network.showWay(room.ways.get(this.chosen));
+            this.pulses.add(model.pulses.splice(0));
+            if (this.chosen) this.network.showWay(model.ways.get(this.chosen));
         }
         if (is("shape", "places", "blocks", "nodes", "links", "attack")) this.network.update(this.shown);
         this.drawStage(is);
@@ -375,7 +375,7 @@ export class Page {
         if (this.view === "details") this.drawDetails(is);
         this.steps[this.view]?.follow?.(this.shown);
         setAttribute(document.body, "data-height", this.shown.height);
-        room.dirty.clear();
+        model.dirty.clear();
         if (this.isStill) setTimeout(() => document.body.classList.remove("still"), JUMP_MS);
         this.isStill = false;
         if (isFirst) this.begin();
@@ -386,7 +386,7 @@ export class Page {
     /** Call this after the first picture: now the scene that the address names can start, and a class can gather. */
     begin() {
         this.card.resume(this.lecture.place);
-        if (this.isGreeting && location.hash === "" && this.room.class) this.replaceView("class");
+        if (this.isGreeting && location.hash === "" && this.model.class) this.replaceView("class");
     }
 
     drawClass() {
@@ -419,18 +419,18 @@ export class Page {
     }
 
     drawDetails(is) {
-        const { room } = this;
+        const { model } = this;
         if (is("blocks") || !this.sorted) this.sorted = this.tree.draw();
         if (is("shape", "blocks", "nodes")) {
             this.nodes.update(this.sorted);
-            setText(byId("agreement"), branchesInWords(room, this.sorted));
+            setText(byId("agreement"), branchesInWords(model, this.sorted));
         }
         if (is("links")) this.controls.links.update();
         if (is("payments", "blocks", "crowd")) this.payments.draw(this.shown);
         if (is("shares")) this.shares.draw();
         if (is("intervals")) this.intervals.draw();
         if (is("attack")) this.race.draw();
-        if (is("news")) drawNews(room);
-        drawHead(room);
+        if (is("news")) drawNews(model);
+        drawHead(model);
     }
 }

@@ -47,28 +47,28 @@ function picture() {
 /** It is one of the steps of page.js. */
 export class Welcome {
     /**
-     * @param {import("./state/state.js").Room} room
+     * @param {import("./state/state.js").ViewModel} model
      * @param {import("./course/scenes/card.js").Card} card
      */
-    constructor(room, card) {
-        this.room = room;
+    constructor(model, card) {
+        this.model = model;
         this.card = card;
         this.button = /** @type {HTMLButtonElement} */ (byId("see-how"));
         this.button.addEventListener("click", () => this.forward());
         this.attack = /** @type {HTMLButtonElement} */ (byId("see-attack"));
         this.attack.addEventListener("click", () => this.forward("attack"));
-        if (!room.source.isSimulated) setAttribute(byId("more-back"), "href", "#");
+        if (!model.source.isSimulated) setAttribute(byId("more-back"), "href", "#");
         byId("welcome-figure").append(picture());
         byId("more-scenes").append(...card.scenes.map(({ id, title }) => html("a", { href: `#scene=${id}` }, title)));
         for (const button of byId("more-languages").querySelectorAll("button")) {
             button.hidden = button.lang === language;
-            button.addEventListener("click", () => changeLanguage(room.source, button.lang));
+            button.addEventListener("click", () => changeLanguage(model.source, button.lang));
         }
     }
 
     /** Call this when the class has changed, and for the first picture. */
     draw() {
-        const { class: own, source } = this.room;
+        const { class: own, source } = this.model;
         this.button.disabled = !source.allowed;
         this.attack.disabled = !source.allowed;
         setAttribute(byId("to-class"), "href", own ? "#class" : null);
@@ -80,7 +80,7 @@ export class Welcome {
         if (this.button.disabled) return false;
         location.hash = "";
         // A playground may be paused.
-        this.room.source.pace?.(1);
+        this.model.source.pace?.(1);
         this.card.start(scene, "showing");
         return true;
     }

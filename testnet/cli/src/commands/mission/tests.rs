@@ -1,4 +1,4 @@
-use tally_stage::room::missions::MISSIONS;
+use tally_stage::view_model::missions::MISSIONS;
 use tally_testing::isolated;
 
 use super::commands;

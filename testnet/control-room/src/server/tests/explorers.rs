@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::thread::{self, JoinHandle};
 
 use tally_net::network::{Addresses, NodeState, now_seconds};
-use tally_stage::room::Room;
+use tally_stage::view_model::ViewModel;
 
 use super::*;
 
@@ -16,9 +16,10 @@ impl Fixture {
         let web = listener.local_addr().expect("an address");
         let addresses = Some(Addresses { listen: web, rpc: web, web: Some(web), stratum: None });
 
-        self.controls.hub.with(|room, now_ms| {
-            let network = room.snapshot(now_ms).network;
-            *room = Room::new(Setup { network, names: vec!["node-1".to_owned()], links: vec![], wallets: vec![] });
+        self.controls.hub.with(|model, now_ms| {
+            let network = model.snapshot(now_ms).network;
+            *model =
+                ViewModel::new(Setup { network, names: vec!["node-1".to_owned()], links: vec![], wallets: vec![] });
         });
         self.controls.hub.set_nodes(&[NodeState { name: "node-1".to_owned(), pid: Some(1), addresses }]);
         listener

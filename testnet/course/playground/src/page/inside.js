@@ -23,7 +23,7 @@ export class Inside {
      */
     constructor(simulation, page) {
         this.simulation = simulation;
-        this.room = page.room;
+        this.model = page.model;
         this.box = byId("inside");
         this.node = null;
         this.tab = "messages";
@@ -42,11 +42,11 @@ export class Inside {
      * @param {string | null} name
      */
     show(name) {
-        this.node = [...this.room.nodes.values()].find((node) => node.name === name) ?? null;
+        this.node = [...this.model.nodes.values()].find((node) => node.name === name) ?? null;
         this.box.hidden = !this.node;
         this.key = null;
         if (!this.node) return;
-        const names = [...this.room.nodes.values()].map((node) => node.name);
+        const names = [...this.model.nodes.values()].map((node) => node.name);
         if (this.choice.options.length !== names.length)
             this.choice.replaceChildren(...names.map((value) => html("option", { value }, value)));
         this.choice.value = this.node.name;

@@ -32,7 +32,7 @@ class Playground {
         this.place();
         // A chapter of the book has said already what this is.
         if (!isEmbedded) page.greet();
-        this.time = new Time(simulation, page.room);
+        this.time = new Time(simulation, page.model);
         this.inside = new Inside(simulation, page);
         this.labs = new Labs(parts);
         this.address = new Address(simulation, page.lecture);

@@ -14,11 +14,11 @@ const USES_SPACE = "button, a, summary";
 export class Time {
     /**
      * @param {import("./simulation.js").Simulation} simulation
-     * @param {import("../../../../ui/src/page/state/state.js").Room} room
+     * @param {import("../../../../ui/src/page/state/state.js").ViewModel} model
      */
-    constructor(simulation, room) {
+    constructor(simulation, model) {
         this.simulation = simulation;
-        this.room = room;
+        this.model = model;
         this.slider = /** @type {HTMLInputElement} */ (byId("moment"));
         this.paces = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#paces button")]);
         /** Whether the user moves the slider, and whether the network ran before. */
@@ -73,7 +73,7 @@ export class Time {
      * Another ending of the same past: the miners draw their next blocks again, as after every change of their speed.
      */
     async fork() {
-        await this.simulation.control("speed", { factor: this.room.speed });
+        await this.simulation.control("speed", { factor: this.model.speed });
         this.toggle(false);
     }
 

@@ -1,4 +1,4 @@
-// Missions: tasks for people who try things out. The network says how far each is (room/missions.rs). Here is the list
+// Missions: tasks for people who try things out. The network says how far each is (view_model/missions.rs). Here is the list
 // of all, and the chosen one, which stays on the stage until it is done.
 
 import { byId, setAttribute, setText } from "../common/dom.js";
@@ -12,11 +12,11 @@ const BEFORE_LECTURE = "missions-before-lecture";
 
 export class Missions {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {(action: string) => boolean} can The controls of this network.
      */
-    constructor(room, can) {
-        this.room = room;
+    constructor(model, can) {
+        this.model = model;
         this.can = can;
         this.items = /** @type {HTMLLIElement[]} */ ([...byId("all-missions").children]);
         const { chosen = null, done = {} } = remembered();
@@ -76,14 +76,14 @@ export class Missions {
 
     /** What happened in a mission that is done. */
     result(name) {
-        const mission = this.room.missions.get(name);
+        const mission = this.model.missions.get(name);
         return this.counts(mission) ? mission : this.done[name];
     }
 
     draw() {
         this.reopen();
         this.learn();
-        setAttribute(byId("to-missions"), "hidden", this.room.missions.size === 0 ? "" : null);
+        setAttribute(byId("to-missions"), "hidden", this.model.missions.size === 0 ? "" : null);
         for (const item of this.items) this.drawItem(item);
         const done = this.items.filter((item) => this.result(item.dataset.mission)).length;
         setText(byId("missions-done"), say("mission.count", { done, all: this.items.length }));
@@ -97,7 +97,7 @@ export class Missions {
 
     /** What the scenes of a lecture do is not the work of its audience. */
     reopen() {
-        const { missions, source } = this.room;
+        const { missions, source } = this.model;
         const isLecture = document.body.hasAttribute("data-lecture");
         const done = [...missions.values()].filter((mission) => this.counts(mission));
 
@@ -113,8 +113,8 @@ export class Missions {
 
     /** Remembers what was done in a simulated network. A real one remembers it itself. */
     learn() {
-        if (this.room.source.start_ms === undefined) return;
-        const news = [...this.room.missions.values()].filter(
+        if (this.model.source.start_ms === undefined) return;
+        const news = [...this.model.missions.values()].filter(
             (mission) => this.counts(mission) && !this.done[mission.name],
         );
         for (const mission of news) this.done[mission.name] = mission;
@@ -142,14 +142,14 @@ export class Missions {
     drawChosen() {
         const item = this.items.find((one) => one.dataset.mission === this.chosen);
         const section = byId("mission");
-        section.hidden = !item || this.room.missions.size === 0;
+        section.hidden = !item || this.model.missions.size === 0;
         if (section.hidden) return;
         const result = this.result(this.chosen);
         setAttribute(section, "class", result ? "mission done" : "mission");
         setText(byId("mission-task"), item.querySelector("button").textContent);
         const state = this.isHinted
             ? item.querySelector("details p").textContent
-            : inWords(this.room.missions.get(this.chosen));
+            : inWords(this.model.missions.get(this.chosen));
         setText(byId("mission-state"), result ? "" : state);
         setText(byId("mission-result"), result ? inWords(result) : "");
         setAttribute(byId("mission-hint"), "aria-expanded", String(this.isHinted));

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::room::missions::MISSIONS;
+use crate::view_model::missions::MISSIONS;
 
 /// The view with all missions. The texts come from the files of the languages.
 pub fn content() -> Markup {

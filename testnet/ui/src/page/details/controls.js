@@ -22,11 +22,11 @@ const [, POINT] = figure(0.5);
 
 export class Controls {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../page.js").Source} source
      */
-    constructor(room, source) {
-        this.room = room;
+    constructor(model, source) {
+        this.model = model;
         this.source = source;
         /**
          * Whether the network has a control. The page hides the others, and the scenes that need them. @param {string}
@@ -37,7 +37,7 @@ export class Controls {
             element.classList.toggle("cannot", !this.can(element.dataset.control));
         // If time itself can be slowed and stopped, nobody needs to slow the miners.
         if (source.pace) byId("speeds").classList.add("cannot");
-        this.links = new Links(room, this);
+        this.links = new Links(model, this);
         byId("watching").hidden = this.allowed;
         document.body.classList.toggle("watching", !this.allowed);
         if (!this.allowed) reply(byId("network-answer"), say("controls.watch"), "");
@@ -115,14 +115,14 @@ export class Controls {
 
     toggleLink(link) {
         if (!this.allowed || !this.can("cut")) return;
-        const [a, b] = [this.room.name(link.a), this.room.name(link.b)];
+        const [a, b] = [this.model.name(link.a), this.model.name(link.b)];
         this.send(link.state === "cut" ? "heal" : "cut", { a, b }, byId("network-answer"));
     }
 
     async cutAll(links) {
         let cut = 0;
         for (const link of links) {
-            const ends = { a: this.room.name(link.a), b: this.room.name(link.b) };
+            const ends = { a: this.model.name(link.a), b: this.model.name(link.b) };
             if (!(await this.send("cut", ends, byId("network-answer")))) return;
             cut += 1;
         }
@@ -131,20 +131,20 @@ export class Controls {
 
     /** Fills the lists of nodes, wallets and links. */
     build() {
-        if (this.room.network.watched) {
+        if (this.model.network.watched) {
             setText(byId("watching"), say("controls.elsewhere"));
             reply(byId("network-answer"), say("controls.elsewhere"), "");
         }
         // In a crowd, only the nodes of people are worth a choice.
-        const homes = new Set(this.room.wallets.map((wallet) => wallet.node));
-        const choice = [...this.room.nodes.values()].filter(
-            (node) => this.room.nodes.size <= LIST || homes.has(node.index),
+        const homes = new Set(this.model.wallets.map((wallet) => wallet.node));
+        const choice = [...this.model.nodes.values()].filter(
+            (node) => this.model.nodes.size <= LIST || homes.has(node.index),
         );
         byId("pay-node").replaceChildren(
             html("option", { value: "" }, say("pay.own-node")),
             ...choice.map(({ name }) => html("option", { value: name }, name)),
         );
-        const wallets = this.room.wallets.map((wallet) => wallet.name);
+        const wallets = this.model.wallets.map((wallet) => wallet.name);
         options(byId("pay-from"), wallets);
         options(byId("pay-to"), wallets, ["address"], wallets[1]);
         this.links.build();

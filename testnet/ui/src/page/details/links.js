@@ -17,18 +17,18 @@ const DELAY = 2;
 
 export class Links {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("./controls.js").Controls} controls
      */
-    constructor(room, controls) {
-        this.room = room;
+    constructor(model, controls) {
+        this.model = model;
         this.controls = controls;
         this.rows = new Map();
     }
 
     /** Makes the choice of nodes and the list of links. */
     build() {
-        const names = [...this.room.nodes.values()].map((node) => node.name);
+        const names = [...this.model.nodes.values()].map((node) => node.name);
         const box = (name) => html("label", {}, html("input", { type: "checkbox", name: "side", value: name }), name);
         const field = () =>
             html("input", {
@@ -54,12 +54,12 @@ export class Links {
         if (ranges.includes(null)) throw new Error(say("links.example"));
         const inside = (number) =>
             ranges.some(([, from, to]) => number >= Number(from) && number <= Number(to ?? from));
-        return [...this.room.nodes.values()].map((node) => node.name).filter((name) => inside(Number(mark(name))));
+        return [...this.model.nodes.values()].map((node) => node.name).filter((name) => inside(Number(mark(name))));
     }
 
     /** Of many links, only those that are cut are listed. */
     update() {
-        const all = [...this.room.links.values()];
+        const all = [...this.model.links.values()];
         const shown = (all.length > LIST ? all.filter((link) => link.state === "cut") : all).slice(0, LIST);
         setText(byId("links-shown"), all.length > LIST ? say("links.all-cut") : say("links.single"));
         const keys = new Set(shown.map(linkKey));
@@ -75,7 +75,7 @@ export class Links {
             this.rows.set(key, row);
             byId("links").append(row.root);
         }
-        const ends = { a: this.room.name(link.a), b: this.room.name(link.b) };
+        const ends = { a: this.model.name(link.a), b: this.model.name(link.b) };
         const isCut = link.state === "cut";
         const seconds = (link.delay_ms ?? 0) / 1000;
         setText(row.state, seconds > 0 && !isCut ? say("network.delay", { seconds }) : say(STATES[link.state]));
@@ -94,18 +94,18 @@ export class Links {
         const state = html("span", { class: "faint" });
         const button = html("button", { type: "button" });
         button.addEventListener("click", () => {
-            const { a, b, state: now } = this.room.links.get(linkKey(link));
-            const ends = { a: this.room.name(a), b: this.room.name(b) };
+            const { a, b, state: now } = this.model.links.get(linkKey(link));
+            const ends = { a: this.model.name(a), b: this.model.name(b) };
             this.controls.send(now === "cut" ? "heal" : "cut", ends, byId("links-answer"), button);
         });
         const slow = html("button", { type: "button" });
         slow.addEventListener("click", () => {
-            const { a, b, delay_ms: delay } = this.room.links.get(linkKey(link));
-            const ends = { a: this.room.name(a), b: this.room.name(b) };
+            const { a, b, delay_ms: delay } = this.model.links.get(linkKey(link));
+            const ends = { a: this.model.name(a), b: this.model.name(b) };
             if (delay) this.controls.send("heal", ends, byId("links-answer"), slow);
             else this.controls.send("slow", { ...ends, seconds: DELAY }, byId("links-answer"), slow);
         });
-        const root = html("li", {}, `${this.room.name(link.a)} – ${this.room.name(link.b)}`, state, slow, button);
+        const root = html("li", {}, `${this.model.name(link.a)} – ${this.model.name(link.b)}`, state, slow, button);
         return { root, state, button, slow };
     }
 }

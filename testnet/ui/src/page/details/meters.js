@@ -11,14 +11,14 @@ const SPAN = 4;
 const PLOT = { width: 420, height: 190, left: 20, bottom: 26, top: 12 };
 
 export class Shares {
-    constructor(room) {
-        this.room = room;
+    constructor(model) {
+        this.model = model;
         this.list = byId("shares");
         this.rows = new Map();
     }
 
     draw() {
-        const { shares } = this.room;
+        const { shares } = this.model;
         const blocks = shares.reduce((sum, one) => sum + one.blocks, 0) || 1;
         const hashes = shares.reduce((sum, one) => sum + (one.hashrate ?? 0), 0) || 1;
         const most = Math.max(0.01, ...shares.flatMap((one) => [one.blocks / blocks, (one.hashrate ?? 0) / hashes]));
@@ -116,8 +116,8 @@ export class Histogram {
 }
 
 export class Clock {
-    constructor(room) {
-        this.room = room;
+    constructor(model) {
+        this.model = model;
         this.text = byId("since");
         this.summary = byId("intervals");
         this.histogram = new Histogram();
@@ -125,9 +125,9 @@ export class Clock {
     }
 
     draw() {
-        const { expected_seconds: expected, seconds: values } = this.room.intervals;
+        const { expected_seconds: expected, seconds: values } = this.model.intervals;
         if (!expected) return;
-        this.histogram.draw(this.room.intervals);
+        this.histogram.draw(this.model.intervals);
         const aim = seconds(expected);
         setText(
             this.summary,
@@ -139,7 +139,7 @@ export class Clock {
 
     /** Moves the hand; called a few times a second. */
     tick() {
-        const { intervals, blocks } = this.room;
+        const { intervals, blocks } = this.model;
         let last = 0;
         let height = 0;
         for (const block of blocks.values()) {
@@ -155,7 +155,7 @@ export class Clock {
             return;
         }
         // The time while the network did not run does not count.
-        const since = Math.max(0, (this.room.now() - Math.max(last, this.room.opened)) / 1000);
+        const since = Math.max(0, (this.model.now() - Math.max(last, this.model.opened)) / 1000);
         setText(this.text, say("clock.since", { time: seconds(since) }));
         this.histogram.point(since, intervals.expected_seconds);
     }

@@ -30,7 +30,7 @@ pub fn content() -> Markup {
                     } }
                 }
             }
-            div.room {
+            div.model {
                 (tree())
                 div.side {
                     section.panel aria-labelledby="clock-title" {

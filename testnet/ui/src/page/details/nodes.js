@@ -25,8 +25,8 @@ const COLUMNS = {
 const value = (text) => Number.parseFloat(text) * (UNITS[text.at(-1)] ?? 1);
 
 export class Nodes {
-    constructor(room, controls) {
-        this.room = room;
+    constructor(model, controls) {
+        this.model = model;
         this.controls = controls;
         this.body = byId("nodes");
         this.rows = new Map();
@@ -40,7 +40,7 @@ export class Nodes {
 
     build() {
         this.rows = new Map();
-        const sorted = [...this.room.nodes.values()].sort((a, b) => a.index - b.index);
+        const sorted = [...this.model.nodes.values()].sort((a, b) => a.index - b.index);
         const isShort = sorted.length <= LIST;
         byId("first-node").hidden = isShort;
         this.first.disabled = isShort;
@@ -97,7 +97,7 @@ export class Nodes {
 
     update(sorted) {
         this.sorted = sorted;
-        for (const node of this.room.nodes.values()) {
+        for (const node of this.model.nodes.values()) {
             const row = this.rows.get(node.index);
             if (row) this.updateRow(row, node, sorted.letters.get(node.index));
         }
@@ -108,7 +108,7 @@ export class Nodes {
         setAttribute(row.root, "class", node.running ? null : "down");
         setAttribute(row.link, "href", node.running ? node.web : null);
         // We do not know the process ids of nodes that run elsewhere, and simulated nodes have none.
-        const isHere = !this.room.network.watched && this.room.source.start_ms === undefined;
+        const isHere = !this.model.network.watched && this.model.source.start_ms === undefined;
         const pid = node.pid && isHere ? ` (${node.pid})` : "";
         setText(
             cells.state,
@@ -128,7 +128,7 @@ export class Nodes {
         row.start.hidden = node.running || node.phone;
         row.mine.hidden = !node.running;
         for (const control of [row.kill, row.restart, row.limit]) control.hidden = !node.running || node.phone;
-        row.upgrade.hidden = node.phone || !node.running || !this.room.network.can_upgrade || node.has_new_rules;
+        row.upgrade.hidden = node.phone || !node.running || !this.model.network.can_upgrade || node.has_new_rules;
         this.updateLimit(row, node.limit ?? 0);
     }
 

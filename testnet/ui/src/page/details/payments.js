@@ -8,8 +8,8 @@ import { wayInWords } from "./tree.js";
 import { fixed, say } from "../common/words.js";
 
 export class Payments {
-    constructor(room, controls, onSelect) {
-        this.room = room;
+    constructor(model, controls, onSelect) {
+        this.model = model;
         this.controls = controls;
         this.onSelect = onSelect;
         this.list = byId("payments");
@@ -20,10 +20,10 @@ export class Payments {
 
     /** @param {import("../state/histories.js").Picture} picture */
     draw(picture) {
-        const { room } = this;
-        keepRows(this.rows, (txid) => room.payments.has(txid));
-        for (const payment of room.payments.values()) this.row(payment, picture);
-        byId("no-payments").hidden = room.payments.size > 0;
+        const { model } = this;
+        keepRows(this.rows, (txid) => model.payments.has(txid));
+        for (const payment of model.payments.values()) this.row(payment, picture);
+        byId("no-payments").hidden = model.payments.size > 0;
         if (this.selected) this.tell();
     }
 
@@ -42,9 +42,9 @@ export class Payments {
             this.rows.set(payment.txid, row);
             this.list.prepend(root);
         }
-        const running = this.room.tellers.length;
+        const running = this.model.tellers.length;
         const has = new Set(payment.nodes);
-        const { state, height, text } = whereIs(payment, this.room, picture);
+        const { state, height, text } = whereIs(payment, this.model, picture);
         row.payMore.draw(payment, state);
         const confirmed = state === "in";
         this.dots(row.dots, has, confirmed);
@@ -64,7 +64,7 @@ export class Payments {
 
     /** A dot for each node. Of many nodes, each dot stands for several. */
     dots(box, has, confirmed) {
-        const all = [...this.room.nodes.keys()];
+        const all = [...this.model.nodes.keys()];
         const nodes = all.length <= LIST ? all : all.filter((_, place) => place % Math.ceil(all.length / LIST) === 0);
         while (box.children.length > nodes.length) box.lastChild.remove();
         while (box.children.length < nodes.length) box.append(html("i"));
@@ -85,8 +85,8 @@ export class Payments {
     }
 
     tell() {
-        const way = this.room.ways.get(this.selected);
-        const payment = this.room.payments.get(this.selected);
+        const way = this.model.ways.get(this.selected);
+        const payment = this.model.payments.get(this.selected);
         if (!payment) {
             this.selected = null;
             this.steps.replaceChildren();
@@ -102,8 +102,8 @@ export class Payments {
         const items = way.steps.map(({ from, to, ms }) => {
             const text =
                 from === null
-                    ? say("way.entered", { node: this.room.name(to) })
-                    : `${this.room.name(from)} → ${this.room.name(to)}`;
+                    ? say("way.entered", { node: this.model.name(to) })
+                    : `${this.model.name(from)} → ${this.model.name(to)}`;
             // Real nodes are asked about ten times a second, so shorter times cannot be measured.
             return html(
                 "li",

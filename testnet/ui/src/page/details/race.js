@@ -19,8 +19,8 @@ const NAMES = {
 const LONGEST = 24;
 
 export class Race {
-    constructor(room) {
-        this.room = room;
+    constructor(model) {
+        this.model = model;
         this.panel = byId("race");
         this.phases = new Map(PHASES.map((phase) => [phase, html("li", { "data-phase": phase }, say(NAMES[phase]))]));
         byId("phases").append(...this.phases.values());
@@ -30,7 +30,7 @@ export class Race {
     }
 
     draw() {
-        const { attack } = this.room;
+        const { attack } = this.model;
         this.panel.hidden = !attack;
         byId("no-race").hidden = Boolean(attack);
         /** @type {HTMLButtonElement} */ (byId("stop-attack")).disabled = !attack || attack.phase === "done";

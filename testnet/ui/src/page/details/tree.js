@@ -20,8 +20,8 @@ const RIGHT = 24;
 const KINDS = { main: "tree.on-main", fork: "tree.on-fork", stale: "tree.is-stale", private: "tree.is-private" };
 
 export class Tree {
-    constructor(room, onSelect) {
-        this.room = room;
+    constructor(model, onSelect) {
+        this.model = model;
         this.onSelect = onSelect;
         this.box = byId("tree");
         this.details = byId("block");
@@ -49,13 +49,13 @@ export class Tree {
 
     /** Draws what changed. Returns the branches, from which other parts take their colours. */
     draw() {
-        const { room } = this;
-        const sorted = sort(room, this.main);
+        const { model } = this;
+        const sorted = sort(model, this.main);
         this.main = sorted.main;
         this.sorted = sorted;
         this.window();
-        keepRows(this.places, (hash) => room.blocks.has(hash));
-        for (const block of room.blocks.values()) this.place(block, sorted);
+        keepRows(this.places, (hash) => model.blocks.has(hash));
+        for (const block of model.blocks.values()) this.place(block, sorted);
         this.size(sorted.depth);
         if (this.selected) this.tell();
         return sorted;
@@ -64,7 +64,7 @@ export class Tree {
     /** Computes which heights are shown, and moves the drawing there. */
     window() {
         let highest = 0;
-        for (const block of this.room.blocks.values()) highest = Math.max(highest, block.height);
+        for (const block of this.model.blocks.values()) highest = Math.max(highest, block.height);
         this.base = Math.max(0, highest - HEIGHTS + 1);
         this.highest = highest;
         this.origin ??= this.base;
@@ -134,7 +134,7 @@ export class Tree {
     }
 
     followers(indices, letter) {
-        const numbers = indices.map((index) => mark(this.room.name(index)));
+        const numbers = indices.map((index) => mark(this.model.name(index)));
         const allNumbers = numbers.every((number) => /^\d+$/.test(number));
         const list = allNumbers ? ranges(numbers.map(Number).sort((a, b) => a - b)) : numbers.join(", ");
         const shown = list.length > 8 ? say("tree.nodes", { n: indices.length }) : list;
@@ -171,21 +171,21 @@ export class Tree {
         if (!this.selected) return;
         // The stylesheet may have enlarged the drawing.
         const zoom = this.box.scrollWidth / Math.max(this.width, this.box.clientWidth);
-        const x = (LEFT + (this.room.blocks.get(hash).height - this.base) * CELL) * Math.max(1, zoom);
+        const x = (LEFT + (this.model.blocks.get(hash).height - this.base) * CELL) * Math.max(1, zoom);
         if (x < this.box.scrollLeft || x > this.box.scrollLeft + this.box.clientWidth - CELL) {
             this.box.scrollLeft = x - this.box.clientWidth / 2;
         }
     }
 
     tell() {
-        const block = this.room.blocks.get(this.selected);
+        const block = this.model.blocks.get(this.selected);
         if (!block) {
             this.selected = null;
             setText(this.details, say("tree.click"));
             return;
         }
         const { kind } = this.sorted.lanes.get(block.hash);
-        const way = this.room.ways.get(block.hash);
+        const way = this.model.ways.get(block.hash);
         const parts = [say("block.number", { height: block.height }), short(block.hash)];
         parts.push(
             block.height === 0
@@ -197,14 +197,14 @@ export class Tree {
             parts.push(
                 block.transactions === 1 ? say("block.empty") : say("block.payments", { n: block.transactions - 1 }),
             );
-        if (block.seen_ms && block.height > 0) parts.push(say("block.seen", { time: this.room.clock(block.seen_ms) }));
+        if (block.seen_ms && block.height > 0) parts.push(say("block.seen", { time: this.model.clock(block.seen_ms) }));
         if (way) parts.push(wayInWords(way));
         setText(this.details, `${parts.join(" · ")}.`);
     }
 
     /** Arrow keys move the selection along the chain and between branches. */
     key(event) {
-        const block = this.room.blocks.get(this.selected) ?? this.room.blocks.get(this.main);
+        const block = this.model.blocks.get(this.selected) ?? this.model.blocks.get(this.main);
         const steps = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
         const step = steps[event.key];
         if (event.key === "Escape" && this.selected) this.select(this.selected);
@@ -216,9 +216,9 @@ export class Tree {
 
     neighbour(block, [along, across]) {
         const lane = this.sorted.lanes.get(block.hash).lane;
-        if (along === -1) return this.room.blocks.get(block.prev);
+        if (along === -1) return this.model.blocks.get(block.prev);
         const laneOf = (other) => this.sorted.lanes.get(other.hash).lane;
-        const candidates = [...this.room.blocks.values()].filter((other) =>
+        const candidates = [...this.model.blocks.values()].filter((other) =>
             along === 1
                 ? other.prev === block.hash
                 : other.height === block.height && Math.sign(laneOf(other) - lane) === across,
@@ -228,17 +228,17 @@ export class Tree {
 }
 
 /** One line that tells which nodes follow which branch. */
-export function branchesInWords(room, sorted) {
+export function branchesInWords(model, sorted) {
     const groups = new Map();
     for (const [index, letter] of sorted.letters) {
-        if (!letter || !room.nodes.get(index)?.running) continue;
+        if (!letter || !model.nodes.get(index)?.running) continue;
         if (!groups.has(letter)) groups.set(letter, []);
-        groups.get(letter).push(Number(mark(room.name(index))) || room.name(index));
+        groups.get(letter).push(Number(mark(model.name(index))) || model.name(index));
     }
     const list = [...groups].sort(([a], [b]) => (a < b ? -1 : 1));
     if (list.length === 0) return say("tree.down");
     if (list.length === 1) return say("tree.agree");
-    const isRefused = room.picture.branches.some((branch) => branch.brokenRule);
+    const isRefused = model.picture.branches.some((branch) => branch.brokenRule);
     return say(isRefused ? "tree.refused" : "tree.disagree", {
         groups: list.map(([letter, names]) => `${letter}: ${ranges(names.sort((a, b) => a - b))}`).join("; "),
     });

@@ -24,7 +24,7 @@ export const MERCHANT = "bob";
 
 /**
  * The attacker, while there is one.
- * @param {import("../state/state.js").Room} room
+ * @param {import("../state/state.js").ViewModel} model
  * @returns {Enemy | null}
  */
 export function attackerOf({ attack, selfish, isPublished }) {
@@ -98,7 +98,7 @@ export class Attacker {
     carry() {
         const { network } = this;
         const holder = network.enemy?.goods;
-        const home = holder === THIEF ? ATTACKER : network.room.wallets.find(({ name }) => name === holder)?.node;
+        const home = holder === THIEF ? ATTACKER : network.model.wallets.find(({ name }) => name === holder)?.node;
         setAttribute(this.goods, "hidden", home === undefined ? "" : null);
         setAttribute(this.goods, "data-holder", holder ?? null);
         if (home === undefined) return;
@@ -123,7 +123,7 @@ export class Attacker {
     /** Lines to all nodes, unless there are too many. */
     wires(x, y) {
         if (this.network.size.isCrowd) return [];
-        const to = [...this.network.room.nodes.keys()].map((index) => this.network.place(index));
+        const to = [...this.network.model.nodes.keys()].map((index) => this.network.place(index));
         return to.map((place) => svg("line", { class: "wire", x1: x, y1: y, x2: place.x, y2: place.y }));
     }
 
@@ -134,7 +134,7 @@ export class Attacker {
 
     /** Marks the node whose peers all belong to an attacker. */
     surround() {
-        const { eclipse } = this.network.room;
+        const { eclipse } = this.network.model;
         setAttribute(this.siege, "hidden", eclipse ? null : "");
         if (!eclipse) return;
         const { x, y } = this.network.place(eclipse.victim);

@@ -7,17 +7,17 @@ import { say } from "../common/words.js";
 
 export class Bar {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../details/controls.js").Controls} controls
      * @param {import("../course/scenes/card.js").Card} card
      */
-    constructor(room, controls, card) {
-        this.room = room;
+    constructor(model, controls, card) {
+        this.model = model;
         this.controls = controls;
         const click = (id, act) => byId(id).addEventListener("click", act);
         click("do-pay", () => card.show(byId("pay").hidden ? "pay" : "scene"));
-        click("do-crowd", () => this.ask("crowd", { on: !room.crowd }));
-        click("do-split", () => this.ask("partition", { side: leftHalf(room) }));
+        click("do-crowd", () => this.ask("crowd", { on: !model.crowd }));
+        click("do-split", () => this.ask("partition", { side: leftHalf(model) }));
         click("do-heal", () => this.ask("heal"));
         click("watch-tour", () => card.start("payment", "showing"));
         click("do-scenes", () => card.menu());
@@ -38,7 +38,7 @@ export class Bar {
         button.addEventListener("click", () => card.showAttack({ ...MAJORITY, share: Number(share.value) / 100 }));
 
         // A simulated network has its clock in the row above the bar, so a short form moves into the bar.
-        if (this.room.source.isSimulated) {
+        if (this.model.source.isSimulated) {
             byId("do-scenes").before(byId("attack-choice"));
             setText(button, say("bar.attack"));
             share.previousElementSibling.classList.add("hidden");
@@ -51,19 +51,19 @@ export class Bar {
     }
 
     draw() {
-        const { condition } = this.room;
+        const { condition } = this.model;
         byId("live").hidden = condition.length === 0;
         setText(byId("condition"), condition.map(({ said }) => say(said.key, said.values)).join(" "));
 
         // A class refuses a rush hour.
-        byId("do-crowd").hidden = Boolean(this.room.class);
-        setAttribute(byId("do-crowd"), "aria-pressed", String(Boolean(this.room.crowd)));
+        byId("do-crowd").hidden = Boolean(this.model.class);
+        setAttribute(byId("do-crowd"), "aria-pressed", String(Boolean(this.model.crowd)));
 
-        const links = [...this.room.links.values()];
+        const links = [...this.model.links.values()];
         const isCut = links.some((link) => link.state === "cut");
         byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);
         byId("do-split").hidden = isCut;
         for (const button of this.speeds)
-            setAttribute(button, "aria-pressed", String(Number(button.value) === this.room.speed));
+            setAttribute(button, "aria-pressed", String(Number(button.value) === this.model.speed));
     }
 }

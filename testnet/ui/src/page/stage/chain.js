@@ -22,16 +22,16 @@ const LETTERS = { wide: 6, narrow: 9 };
 
 export class Chain {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {(hash: string) => void} open
      */
-    constructor(room, open) {
-        this.room = room;
+    constructor(model, open) {
+        this.model = model;
         this.box = byId("chain");
         this.world = svg("g", { class: "world" });
         this.labels = svg("g", { class: "labels" });
         this.next = svg("g", { class: "next" });
-        this.queue = new Queue(room);
+        this.queue = new Queue(model);
         // A new block covers the next one, whose place it takes: the texts already count it.
         this.drawing = svg(
             "svg",
@@ -67,14 +67,14 @@ export class Chain {
 
     /** @param {import("../state/show.js").Shown} picture */
     draw(picture) {
-        const { room } = this;
+        const { model } = this;
         setAttribute(this.drawing, "viewBox", `0 0 ${this.width} ${HEIGHT}`);
         const isNarrow = this.width < NARROW;
-        const labels = room.crowd ? Queue.width(isNarrow) : isNarrow ? 210 : LABELS;
+        const labels = model.crowd ? Queue.width(isNarrow) : isNarrow ? 210 : LABELS;
         const columns = (size) => Math.max(2, Math.floor((this.width - labels + size.gap) / (size.block + size.gap)));
         const highest = highestShown(picture, columns(ROOMY));
         const lowest = Math.max(0, highest - columns(ROOMY));
-        const placed = [...picture.places].map(([hash, place]) => ({ block: room.blocks.get(hash), ...place }));
+        const placed = [...picture.places].map(([hash, place]) => ({ block: model.blocks.get(hash), ...place }));
         const shown = placed.filter(({ block }) => block.height >= lowest && block.height <= highest);
         this.lanes = shown.reduce((most, { lane }) => Math.max(most, lane + 1), 1);
         this.size = this.lanes > 2 ? TIGHT : ROOMY;
@@ -146,10 +146,10 @@ export class Chain {
 
     /** Nodes have numbers, and phones the nicknames of their owners. */
     minerOf({ height, miner }) {
-        const { room } = this;
+        const { model } = this;
         if (height === 0) return "";
-        if (room.phoneCalled(miner)) return miner;
-        if (miner === THIEF || (room.attack && miner === room.attackersName)) return person(THIEF);
+        if (model.phoneCalled(miner)) return miner;
+        if (miner === THIEF || (model.attack && miner === model.attackersName)) return person(THIEF);
         return /\d$/.test(miner ?? "") ? say("chain.miner", { node: mark(miner) }) : mark(miner);
     }
 
@@ -187,23 +187,23 @@ export class Chain {
     drawNext(picture) {
         const isAlone = picture.branches.length === 1;
         const place = picture.places.get(picture.branches[0]?.tip);
-        setAttribute(this.next, "hidden", isAlone && place && !this.room.crowd ? null : "");
-        if (!isAlone || !place || !this.room.crowd) this.queue.hide();
+        setAttribute(this.next, "hidden", isAlone && place && !this.model.crowd ? null : "");
+        if (!isAlone || !place || !this.model.crowd) this.queue.hide();
         if (!isAlone || !place) return;
 
-        if (this.room.crowd) {
+        if (this.model.crowd) {
             const middle = this.y(place.lane) + this.size.block / 2;
             this.queue.draw(picture, { x: this.right + this.size.gap, middle, isNarrow: this.width < NARROW });
             return;
         }
         this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px)`;
-        this.waiting = [...this.room.nodes.values()].reduce(
+        this.waiting = [...this.model.nodes.values()].reduce(
             (most, node) => Math.max(most, node.running ? node.mempool : 0),
             0,
         );
         setAttribute(this.nextCoin, "hidden", this.waiting > 0 ? null : "");
-        setAttribute(this.next, "class", this.room.speed === 0 ? "next still" : "next");
-        setText(this.nextText, this.room.speed === 0 ? "Ⅱ" : "?");
+        setAttribute(this.next, "class", this.model.speed === 0 ? "next still" : "next");
+        setText(this.nextText, this.model.speed === 0 ? "Ⅱ" : "?");
     }
 
     /**
@@ -218,8 +218,8 @@ export class Chain {
             this.right,
             this.lanes,
             this.waiting,
-            this.room.speed,
-            Boolean(this.room.crowd),
+            this.model.speed,
+            Boolean(this.model.crowd),
         ]);
         if (key === this.key) return;
         this.key = key;
@@ -229,7 +229,7 @@ export class Chain {
         const isNarrow = this.width < NARROW;
         const lines =
             branches.length === 0
-                ? isNarrow || this.room.crowd
+                ? isNarrow || this.model.crowd
                     ? []
                     : [this.nextInWords(picture)]
                 : branches.map((branch) => {
@@ -260,7 +260,7 @@ export class Chain {
         const what =
             this.waiting > 0
                 ? say("chain.waiting", { n: this.waiting })
-                : this.room.speed === 0
+                : this.model.speed === 0
                   ? say("chain.paused")
                   : say("chain.who");
         return svg(
@@ -276,7 +276,7 @@ export class Chain {
         if (branch.tone === "red" && branch.nodes.length === 0) return say("chain.attacker");
         const count = branch.nodes.length;
         if (count === 0) return say("chain.nobody");
-        if (branch.nodes.some((index) => this.room.nodes.get(index).phone)) return say("nodes.many", { n: count });
+        if (branch.nodes.some((index) => this.model.nodes.get(index).phone)) return say("nodes.many", { n: count });
         const numbers = branch.nodes.map((index) => index + 1);
         const isRun = count > 2 && numbers.at(-1) - numbers[0] === count - 1;
         const list = isRun ? `${numbers[0]}–${numbers.at(-1)}` : numbers.join(", ");

@@ -33,7 +33,7 @@ export class Chosen {
     nearest(point) {
         const reach = this.network.size.radius + (this.network.size.isCrowd ? 4 : REACH);
         let [best, least] = [null, reach];
-        for (const index of this.network.room.nodes.keys()) {
+        for (const index of this.network.model.nodes.keys()) {
             const { x, y } = this.network.place(index);
             const distance = Math.hypot(x - point.x, y - point.y);
             if (distance < least) [best, least] = [index, distance];
@@ -47,7 +47,7 @@ export class Chosen {
         if (chosen === this.node) return;
         this.node = chosen;
         this.draw();
-        const node = chosen === null ? null : this.network.room.nodes.get(chosen);
+        const node = chosen === null ? null : this.network.model.nodes.get(chosen);
         setAttribute(this.network.box, "data-chosen", node?.name ?? null);
         // For screen readers.
         setText(
@@ -64,7 +64,7 @@ export class Chosen {
         const step = STEPS[event.key];
         if (!step) return undefined;
         event.preventDefault();
-        const next = this.node === null ? Math.min(...this.network.room.nodes.keys()) : this.neighbour(step);
+        const next = this.node === null ? Math.min(...this.network.model.nodes.keys()) : this.neighbour(step);
         if (next !== null && next !== this.node) this.choose(next);
         return undefined;
     }
@@ -77,7 +77,7 @@ export class Chosen {
             { x: from.x + dx - dy, y: from.y + dy + dx },
         ];
         let [best, least] = [null, Infinity];
-        for (const index of this.network.room.nodes.keys()) {
+        for (const index of this.network.model.nodes.keys()) {
             const to = this.network.place(index);
             const distance = Math.hypot(to.x - from.x, to.y - from.y);
             if (index === this.node || distance >= least || sideOf(from, upper, to) < 0 || sideOf(from, lower, to) > 0)
@@ -88,8 +88,8 @@ export class Chosen {
     }
 
     draw() {
-        const { room, size } = this.network;
-        if (this.node !== null && !room.nodes.has(this.node)) this.node = null;
+        const { model, size } = this.network;
+        if (this.node !== null && !model.nodes.has(this.node)) this.node = null;
         if (this.node === null) {
             this.root.replaceChildren();
             return;
@@ -98,7 +98,7 @@ export class Chosen {
             const { x, y } = this.network.place(index);
             return svg("circle", { class: kind, cx: x, cy: y, r: size.radius + (kind === "ring" ? 7 : 3) });
         };
-        const links = [...room.links.values()].filter(
+        const links = [...model.links.values()].filter(
             (link) => link.state === "up" && (link.a === this.node || link.b === this.node),
         );
         const lines = links.map(({ a, b }) => {

@@ -61,7 +61,7 @@ export class Dots {
         const { context, network } = this;
         const radius = network.size.radius * (picture.branches.length > 1 ? 0.55 : 0.85);
         Object.assign(context, { font: `700 ${radius * 1.2}px ${this.font}`, textAlign: "center" });
-        for (const { index, name } of network.room.running.filter((node) => node.phone)) {
+        for (const { index, name } of network.model.running.filter((node) => node.phone)) {
             const place = network.place(index);
             context.fillStyle = faceColour(name);
             this.circles([place], radius);
@@ -76,13 +76,13 @@ export class Dots {
         const { network } = this;
         const toneOf = (node) => picture.tones.get(node.index) ?? "plain";
         const heights = new Map();
-        for (const node of network.room.nodes.values())
+        for (const node of network.model.nodes.values())
             heights.set(toneOf(node), Math.max(heights.get(toneOf(node)) ?? 0, node.height ?? 0));
         const [full, hollow, down] = [new Map(), new Map(), []];
         const put = (map, tone, place) => (map.has(tone) ? map.get(tone).push(place) : map.set(tone, [place]));
         // With many blocks a second, most dots would only flicker.
         const isCalm = !document.body.classList.contains("busy");
-        for (const node of network.room.nodes.values()) {
+        for (const node of network.model.nodes.values()) {
             const place = network.place(node.index);
             const tone = toneOf(node);
             if (!node.running && node.phone) put(hollow, "plain", place);
@@ -103,7 +103,7 @@ export class Dots {
 
     /** Links are faint. Those that the user cut are red. */
     drawLinks() {
-        const all = this.network.room.linksShown;
+        const all = this.network.model.linksShown;
         this.context.lineWidth = 2;
         this.lines(
             all.filter((link) => link.state === "up"),

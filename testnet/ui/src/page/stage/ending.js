@@ -47,27 +47,27 @@ function rescueFocus(/** @type {HTMLElement[]} */ ...elements) {
 
 export class Ending {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../course/scenes/card.js").Card} card
      */
-    constructor(room, card) {
-        this.room = room;
+    constructor(model, card) {
+        this.model = model;
         this.card = card;
         this.root = byId("ending");
         /** The record that is drawn. @type {Record<string, any> | null} */
         this.attack = null;
 
         this.retry = /** @type {HTMLButtonElement} */ (byId("retry-attack"));
-        this.retry.disabled = !room.source.allowed;
-        this.retry.hidden = !room.source.allowed;
+        this.retry.disabled = !model.source.allowed;
+        this.retry.hidden = !model.source.allowed;
         this.retry.addEventListener("click", () => card.showAttack(otherTerms(this.attack)));
-        byId("leave-ending").addEventListener("click", () => room.leaveEnding());
+        byId("leave-ending").addEventListener("click", () => model.leaveEnding());
     }
 
     /** Does what the dark button says. Returns false if it is not shown: a scene has a button of its own. */
     forward() {
         if (!this.attack || this.card.scene) return false;
-        this.room.leaveEnding();
+        this.model.leaveEnding();
         return true;
     }
 

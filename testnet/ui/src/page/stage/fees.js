@@ -14,16 +14,16 @@ const CHOICES = [
 
 /** The list of fees in the form of Pay. Its rates are for a usual payment from confirmed coins. */
 export class FeeChoice {
-    /** @param {import("../state/state.js").Room} room */
-    constructor(room) {
-        this.room = room;
+    /** @param {import("../state/state.js").ViewModel} model */
+    constructor(model) {
+        this.model = model;
         this.select = /** @type {HTMLSelectElement} */ (byId("pay-fee"));
         this.select.append(...CHOICES.map((it) => html("option", { "data-fee": it.name, "data-blocks": it.blocks })));
         this.select.selectedIndex = CHOICES.findIndex(({ name }) => name === "six_blocks");
     }
 
     draw() {
-        const rates = this.room.crowd?.fee_rates;
+        const rates = this.model.crowd?.fee_rates;
         setAttribute(byId("pay-fee-label"), "hidden", rates ? null : "");
         this.select.disabled = !rates;
         if (!rates) return;
@@ -58,14 +58,14 @@ export class PayMore {
      * @param {import("../state/money.js").Place["state"]} state
      */
     draw({ txid, from }, state) {
-        const { room, allowed } = this.controls;
-        const hasWallet = room.wallets.some(({ name }) => name === from);
-        const isOffered = allowed && room.crowd && hasWallet && ["waits", "back"].includes(state);
+        const { model, allowed } = this.controls;
+        const hasWallet = model.wallets.some(({ name }) => name === from);
+        const isOffered = allowed && model.crowd && hasWallet && ["waits", "back"].includes(state);
 
         this.request = { from, txid };
         setAttribute(this.button, "hidden", isOffered ? null : "");
         // No fee is faster than the next block.
-        setAttribute(this.button, "disabled", paymentsAhead(room, txid) > 0 ? null : "");
+        setAttribute(this.button, "disabled", paymentsAhead(model, txid) > 0 ? null : "");
     }
 
     async send() {

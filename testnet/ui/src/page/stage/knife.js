@@ -54,15 +54,15 @@ export class Knife {
         this.start = null;
         this.line.setAttribute("hidden", "");
         if (!this.hasCut) return;
-        const { room, controls } = this.network;
+        const { model, controls } = this.network;
         const at = (index) => this.network.place(index);
         if (this.network.size.isCrowd) {
             // Nobody can aim at one of a thousand links, so the line separates the nodes on its two sides.
-            const side = [...room.nodes.values()].filter((node) => sideOf(from, to, at(node.index)) > 0);
-            if (side.length > 0 && side.length < room.nodes.size) controls.separate(side.map((node) => node.name));
+            const side = [...model.nodes.values()].filter((node) => sideOf(from, to, at(node.index)) > 0);
+            if (side.length > 0 && side.length < model.nodes.size) controls.separate(side.map((node) => node.name));
             return;
         }
-        const crossed = [...room.links.values()].filter(
+        const crossed = [...model.links.values()].filter(
             (link) => link.state !== "cut" && cross(from, to, at(link.a), at(link.b)),
         );
         if (crossed.length > 0) controls.cutAll(crossed);

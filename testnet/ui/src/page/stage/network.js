@@ -20,11 +20,11 @@ const ROOMY = 44;
 
 export class Network {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../details/controls.js").Controls} controls
      */
-    constructor(room, controls) {
-        this.room = room;
+    constructor(model, controls) {
+        this.model = model;
         this.controls = controls;
         this.box = byId("network");
         this.view = { width: 1124, height: 500 };
@@ -83,21 +83,21 @@ export class Network {
 
     /** Replaces all elements. Call this when there are other nodes or links, or another size. */
     build() {
-        const { room, view } = this;
+        const { model, view } = this;
         setAttribute(this.drawing, "viewBox", `0 0 ${view.width} ${view.height}`);
-        const all = fromLeft(room);
+        const all = fromLeft(model);
         this.size = this.layOut(all);
         const { isCrowd } = this.size;
         // Nodes that run elsewhere choose their peers themselves. Links that they do not use are hidden.
         setAttribute(
             this.drawing,
             "class",
-            [room.network.watched ? "free" : "", isCrowd ? "crowd" : ""].join(" ").trim() || null,
+            [model.network.watched ? "free" : "", isCrowd ? "crowd" : ""].join(" ").trim() || null,
         );
         this.links = new Map();
         this.nodes = new Map();
         this.way = svg("g", { class: "way" });
-        const links = svg("g", {}, ...(isCrowd ? [] : [...room.links.values()].map((link) => this.makeLink(link))));
+        const links = svg("g", {}, ...(isCrowd ? [] : [...model.links.values()].map((link) => this.makeLink(link))));
         const nodes = svg("g", {}, ...(isCrowd ? this.facesOfCrowd() : all.map((node) => this.makeNode(node))));
         const names = this.size.names.map(({ text, x }) => svg("text", { class: "part", x, y: 24 }, text));
         this.drawing.replaceChildren(
@@ -142,21 +142,21 @@ export class Network {
             svg("path", { class: "grip", d: strip(from, to) }),
             title,
         );
-        root.addEventListener("click", () => this.controls.toggleLink(this.room.links.get(linkKey(link))));
+        root.addEventListener("click", () => this.controls.toggleLink(this.model.links.get(linkKey(link))));
         this.links.set(linkKey(link), { root, title, delay });
         return root;
     }
 
     updateLinks(picture = this.picture) {
         this.picture = picture;
-        for (const link of this.room.linksShown) {
+        for (const link of this.model.linksShown) {
             const drawn = this.links.get(linkKey(link));
             if (!drawn) continue;
             const [a, b] = [picture?.tones.get(link.a), picture?.tones.get(link.b)];
             setAttribute(drawn.root, "class", `link ${link.state} t-${a === b && a ? a : "plain"}`);
             const values = {
-                a: this.room.name(link.a),
-                b: this.room.name(link.b),
+                a: this.model.name(link.a),
+                b: this.model.name(link.b),
                 seconds: (link.delay_ms ?? 0) / 1000,
             };
             const isSlow = link.state !== "cut" && values.seconds > 0;
@@ -215,13 +215,13 @@ export class Network {
 
     /** The people at a node. An attacker stands at her own one. */
     people(index, radius) {
-        const here = this.room.peopleAt(index).filter(({ name }) => name !== this.enemy?.owner);
+        const here = this.model.peopleAt(index).filter(({ name }) => name !== this.enemy?.owner);
         return here.map(({ name }, place) => personAt(name, standing(radius, this.isLow(index), place), place === 0));
     }
 
     /** In a crowd, people are drawn over their nodes, and have the colour of the node around them. */
     facesOfCrowd() {
-        const homes = [...new Set(this.room.wallets.map((wallet) => wallet.node))];
+        const homes = [...new Set(this.model.wallets.map((wallet) => wallet.node))];
         this.homes = homes.map((index) => {
             const { x, y } = this.place(index);
             return { index, root: svg("g", { transform: `translate(${x} ${y})` }, ...this.people(index, 0)) };
@@ -239,12 +239,12 @@ export class Network {
             for (const { index, root } of this.homes)
                 setAttribute(root, "class", `home t-${picture.tones.get(index) ?? "plain"}`);
         }
-        if (this.room.moments.isFast) this.arrivals.forget();
+        if (this.model.moments.isFast) this.arrivals.forget();
         const now = performance.now();
-        const drawn = [...this.room.nodes.values()].filter((node) => this.nodes.has(node.index));
+        const drawn = [...this.model.nodes.values()].filter((node) => this.nodes.has(node.index));
         const next = Math.min(...drawn.map((node) => this.updateNode(node, picture, now) ?? Infinity));
         clearTimeout(this.timer);
-        if (next < Infinity) this.timer = setTimeout(() => this.room.touch("nodes"), next - now);
+        if (next < Infinity) this.timer = setTimeout(() => this.model.touch("nodes"), next - now);
         this.updateLinks(picture);
         this.attacker.draw();
         this.celebrate(picture.found);
@@ -260,7 +260,7 @@ export class Network {
             now,
         );
         const isSilent = node.running && node.answers === false;
-        const isOld = this.room.network?.can_upgrade && !node.has_new_rules && !node.phone;
+        const isOld = this.model.network?.can_upgrade && !node.has_new_rules && !node.phone;
         const state = !node.running ? (node.phone ? "asleep" : "down") : isSilent ? "silent" : isOld ? "old" : "";
         setAttribute(
             drawn.root,

@@ -9,12 +9,12 @@ import { figure, say } from "../common/words.js";
 
 export class Opened {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../page.js").Source} source
      * @param {(thing: Thing | null) => void} choose Called when something is opened, and with null when it is closed.
      */
-    constructor(room, source, choose) {
-        this.room = room;
+    constructor(model, source, choose) {
+        this.model = model;
         this.source = source;
         this.choose = choose;
         this.box = byId("opened");
@@ -49,7 +49,7 @@ export class Opened {
         this.box.hidden = false;
         this.choose(thing);
         byId("close-block").focus();
-        if (kind !== "block" || this.room.blocks.get(id).private) return undefined;
+        if (kind !== "block" || this.model.blocks.get(id).private) return undefined;
         const raw = await this.source.block(id);
         if (this.thing === thing && raw) {
             this.header = readHeader(raw.header);
@@ -62,11 +62,11 @@ export class Opened {
     draw() {
         if (!this.thing) return;
         const { kind, id } = this.thing;
-        const found = { block: this.room.blocks, payment: this.room.payments, node: this.room.nodes }[kind].get(id);
+        const found = { block: this.model.blocks, payment: this.model.payments, node: this.model.nodes }[kind].get(id);
         if (!found) return this.close();
         const { name, rows, link } = {
             block: () => this.block(found),
-            payment: () => this.payment(currentVersion(found, this.room)),
+            payment: () => this.payment(currentVersion(found, this.model)),
             node: () => this.node(found),
         }[kind]();
         setText(byId("opened-title"), name);
@@ -79,7 +79,7 @@ export class Opened {
 
     /** The address of a page in the explorer of a running node. Simulated nodes have none. */
     explorer(path) {
-        const node = this.room.running.find((one) => one.web);
+        const node = this.model.running.find((one) => one.web);
         return node ? `${node.web}/${path}` : null;
     }
 
@@ -89,7 +89,7 @@ export class Opened {
             [say("block.hash"), zerosMarked(block.hash)],
             [say("block.before"), block.height === 0 ? say("block.is-first") : zerosMarked(block.prev)],
             [say("block.nonce"), header ? figure(header.nonce) : block.private ? say("block.secret") : "…"],
-            [say("block.time"), this.room.clock(1000 * (header?.time ?? block.time))],
+            [say("block.time"), this.model.clock(1000 * (header?.time ?? block.time))],
             [
                 say("block.miner"),
                 block.height === 0 ? say("block.nobody") : (minerName(block.miner) ?? say("block.unknown")),
@@ -104,7 +104,7 @@ export class Opened {
     }
 
     payments(block) {
-        const known = [...this.room.payments.values()].filter((payment) => payment.blocks?.includes(block.hash));
+        const known = [...this.model.payments.values()].filter((payment) => payment.blocks?.includes(block.hash));
         const more = Math.max(0, (block.transactions ?? 1) - 1 - known.length);
         const lines = known.map(titleWithAmount);
         if (more > 0) lines.push(known.length > 0 ? say("block.more", { n: more }) : String(more));
@@ -114,10 +114,10 @@ export class Opened {
     }
 
     payment(payment) {
-        const way = this.room.ways.get(payment.txid);
+        const way = this.model.ways.get(payment.txid);
         const rows = [
-            [say("opened.where"), whereIs(payment, this.room, this.room.picture).text],
-            [say("opened.seen"), payment.seen_ms ? this.room.clock(payment.seen_ms) : "–"],
+            [say("opened.where"), whereIs(payment, this.model, this.model.picture).text],
+            [say("opened.seen"), payment.seen_ms ? this.model.clock(payment.seen_ms) : "–"],
             [say("opened.way"), way ? say("opened.reached", { n: way.steps.length }) : say("payments.unseen")],
             [
                 say("opened.fee"),
@@ -136,7 +136,7 @@ export class Opened {
             : node.answers === false
               ? say("node.silent")
               : say("opened.runs");
-        const people = this.room.peopleAt(node.index).map(({ name }) => person(name));
+        const people = this.model.peopleAt(node.index).map(({ name }) => person(name));
         const rows = [
             [say("opened.state"), state],
             [say("opened.tip"), node.tip ? html("span", {}, `${node.height} `, zerosMarked(node.tip)) : "–"],

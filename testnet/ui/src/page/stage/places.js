@@ -50,10 +50,10 @@ export function inOrder(nodes) {
 
 /**
  * The nodes as they are drawn from left to right. A network that lives in many regions is a map.
- * @param {import("../state/state.js").Room} room
+ * @param {import("../state/state.js").ViewModel} model
  */
-export function fromLeft(room) {
-    const nodes = inOrder(room.nodes.values());
+export function fromLeft(model) {
+    const nodes = inOrder(model.nodes.values());
     const isMap = nodes.length > CIRCLES && nodes.every((node) => node.region);
     return isMap
         ? nodes.sort((a, b) => partOf(a) - partOf(b) || a.region.localeCompare(b.region) || a.index - b.index)

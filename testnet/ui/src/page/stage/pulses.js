@@ -21,11 +21,11 @@ const BUSY_FRAME_MS = 30;
 export class Pulses {
     /**
      * @param {import("./network.js").Network} network
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      */
-    constructor(network, room) {
+    constructor(network, model) {
         this.network = network;
-        this.room = room;
+        this.model = model;
         this.canvas = /** @type {HTMLCanvasElement} */ (byId("pulses"));
         this.context = this.canvas.getContext("2d");
         this.moving = [];
@@ -61,7 +61,7 @@ export class Pulses {
      * a batch, but a batch takes as long.
      */
     delays() {
-        const [network, page] = [this.room.now(), performance.now()];
+        const [network, page] = [this.model.now(), performance.now()];
         const { before } = this;
         this.before = { network, page };
         const scale =
@@ -81,10 +81,10 @@ export class Pulses {
         const asleep = this.moving.length === 0;
         for (const { kind, id, from, to, time_ms: time } of pulses) {
             // A scene shows only its own payments.
-            if (kind === "payment" && this.room.isScene && !this.room.isOurs({ txid: id })) continue;
+            if (kind === "payment" && this.model.isScene && !this.model.isOurs({ txid: id })) continue;
             if (this.moving.length >= (isCrowd ? MOST_IN_CROWD : MOST)) break;
             const pulse = { kind, id, from: from ?? null, to, start: start + delays(time) };
-            if (!isCrowd && (kind === "payment" || !this.room.moments.isFast))
+            if (!isCrowd && (kind === "payment" || !this.model.moments.isFast))
                 pulse.start = this.network.arrivals.plan(pulse, pulse.start, duration(pulse));
             this.moving.push(pulse);
         }
@@ -167,7 +167,7 @@ export class Pulses {
         context.lineWidth = 3;
         context.strokeStyle = this.ink.block;
         context.stroke();
-        const { amount: sum } = this.room.payments.get(pulse.id) ?? {};
+        const { amount: sum } = this.model.payments.get(pulse.id) ?? {};
         if (!sum || this.moving.length > BUSY) return;
         context.font = this.font;
         context.fillStyle = this.ink.block;

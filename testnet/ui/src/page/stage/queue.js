@@ -23,9 +23,9 @@ const TOP_RATE = 100;
 const perByte = (rate) => figure(rate / 1000, rate < 10_000 ? 1 : 0);
 
 export class Queue {
-    /** @param {import("../state/state.js").Room} room */
-    constructor(room) {
-        this.room = room;
+    /** @param {import("../state/state.js").ViewModel} model */
+    constructor(model) {
+        this.model = model;
         this.title = svg("text", { class: "caption", y: -52 });
         this.blocks = svg("g", {});
         this.marks = svg("g", {});
@@ -48,22 +48,22 @@ export class Queue {
      * @param {{ x: number, middle: number, isNarrow: boolean }} place
      */
     draw(picture, { x, middle, isNarrow }) {
-        const { room } = this;
+        const { model } = this;
         setAttribute(this.root, "hidden", null);
         this.root.style.transform = `translate(${x}px, ${middle - BLOCK / 2}px)`;
         setText(this.title, isNarrow ? say("queue.short") : say("queue.title"));
 
         // The queue may be a moment older than the chain. A payment that a drawn block has does not wait.
-        const isWaiting = (payment) => ["waits", "back"].includes(whereIs(payment, room, picture).state);
-        const isMarked = ({ txid }) => room.payments.has(txid) && isWaiting(room.payments.get(txid));
-        const blocks = nextBlocks(room.crowd.queue.blocks, isNarrow ? MOST.narrow : MOST.wide).map((block) => ({
+        const isWaiting = (payment) => ["waits", "back"].includes(whereIs(payment, model, picture).state);
+        const isMarked = ({ txid }) => model.payments.has(txid) && isWaiting(model.payments.get(txid));
+        const blocks = nextBlocks(model.crowd.queue.blocks, isNarrow ? MOST.narrow : MOST.wide).map((block) => ({
             ...block,
             transactions: drawnPayments(block.transactions, COLUMNS * COLUMNS, isMarked),
         }));
 
         const marked = blocks.flatMap((block, column) =>
             block.transactions.flatMap((queued, index) =>
-                isMarked(queued) ? [{ payment: room.payments.get(queued.txid), column, index }] : [],
+                isMarked(queued) ? [{ payment: model.payments.get(queued.txid), column, index }] : [],
             ),
         );
         const key = JSON.stringify([blocks, marked.map(({ payment }) => titleWithAmount(payment))]);

@@ -13,12 +13,12 @@ const PEOPLE = 4;
 
 export class Story {
     /**
-     * @param {import("../state/state.js").Room} room
+     * @param {import("../state/state.js").ViewModel} model
      * @param {import("../details/controls.js").Controls} controls
      * @param {(txid: string) => void} choose
      */
-    constructor(room, controls, choose) {
-        this.room = room;
+    constructor(model, controls, choose) {
+        this.model = model;
         this.controls = controls;
         this.choose = choose;
         this.people = byId("people");
@@ -29,7 +29,7 @@ export class Story {
 
     /** @param {import("../state/show.js").Shown} picture */
     draw(picture) {
-        const people = peopleShown(this.room);
+        const people = peopleShown(this.model);
         keepRows(this.rows, (name) => people.some((wallet) => wallet.name === name));
         for (const wallet of people) this.drawPerson(wallet, picture);
         arrange(
@@ -63,7 +63,7 @@ export class Story {
             row = { root, node, sum, coins };
             this.rows.set(wallet.name, row);
         }
-        const asks = this.room.nodes.get(wallet.node);
+        const asks = this.model.nodes.get(wallet.node);
         setText(row.node, asks ? say("people.at", { node: wallet.node + 1 }) : "");
         const tone = `t-${picture.tones.get(wallet.node) ?? "plain"}`;
         setAttribute(row.node, "class", `note ${tone}`);
@@ -88,7 +88,7 @@ export class Story {
         keepRows(this.lines, (txid) => latest.some((payment) => firstTxid(payment) === txid));
         for (const payment of latest) {
             const line = this.lineOf(payment);
-            const place = whereIs(payment, this.room, picture);
+            const place = whereIs(payment, this.model, picture);
             setText(line.head, title(payment));
             setText(line.sum, payment.amount === null || payment.amount === undefined ? "" : amount(payment.amount));
             setText(line.where, place.text);
@@ -96,7 +96,7 @@ export class Story {
             setAttribute(line.root, "data-state", place.state);
             setAttribute(line.root, "data-payment", payment.txid);
 
-            setText(line.rate, this.room.crowd ? rateInWords((1000 * payment.fee) / payment.size) : "");
+            setText(line.rate, this.model.crowd ? rateInWords((1000 * payment.fee) / payment.size) : "");
             line.payMore.draw(payment, place.state);
         }
         arrange(
@@ -125,12 +125,12 @@ export class Story {
 }
 
 /** The people who are shown: those of the scene, or those with the latest payments if there are too many. */
-function peopleShown(room) {
-    const people = room.wallets.filter((wallet) => wallet.name !== "miner");
+function peopleShown(model) {
+    const people = model.wallets.filter((wallet) => wallet.name !== "miner");
     // In all scenes the first one pays the second one.
-    if (room.isScene) return people.slice(0, 2);
+    if (model.isScene) return people.slice(0, 2);
     const latest = new Map(
-        [...room.payments.values()].flatMap(({ from, to }, index) => [
+        [...model.payments.values()].flatMap(({ from, to }, index) => [
             [from, index],
             [to, index],
         ]),

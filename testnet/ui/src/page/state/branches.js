@@ -12,20 +12,20 @@ const LETTERS = "ABCDEFGH";
  * a node. Returns { main, lanes: hash → { lane, kind, letter }, followers: hash → [node index], letters: node index →
  * letter, depth }.
  */
-export function sort(room, main) {
-    const followed = room.picture.branches.filter((branch) => branch.nodes.length > 0);
+export function sort(model, main) {
+    const followed = model.picture.branches.filter((branch) => branch.nodes.length > 0);
     const valid = followed.filter((branch) => !branch.brokenRule);
-    const best = choose(room, valid.length > 0 ? valid : followed, main);
-    const trunk = new Set(chainOf(room, best).map((block) => block.hash));
+    const best = choose(model, valid.length > 0 ? valid : followed, main);
+    const trunk = new Set(chainOf(model, best).map((block) => block.hash));
     const alive = new Set(followed.flatMap((branch) => [...branch.blocks]));
     const lanes = new Map();
     for (const hash of trunk) lanes.set(hash, { lane: 0, kind: "main", letter: "A" });
-    const segments = segmentsBeside(room, trunk);
+    const segments = segmentsBeside(model, trunk);
     const depth = assignLanes(segments, lanes);
-    nameBranches(room, segments, lanes, alive);
+    nameBranches(model, segments, lanes, alive);
     const letters = new Map();
-    for (const node of room.nodes.values()) letters.set(node.index, lanes.get(node.tip)?.letter ?? null);
-    return { main: best, lanes, followers: followers(room), letters, depth };
+    for (const node of model.nodes.values()) letters.set(node.index, lanes.get(node.tip)?.letter ?? null);
+    return { main: best, lanes, followers: followers(model), letters, depth };
 }
 
 /**
@@ -36,17 +36,17 @@ function compareWork(a, b) {
     return a.work === b.work ? 0 : a.work > b.work ? 1 : -1;
 }
 
-function choose(room, followed, main) {
+function choose(model, followed, main) {
     let best = null;
     for (const one of followed) {
-        const order = best ? compareWork(room.blocks.get(one.tip), room.blocks.get(best.tip)) : 1;
+        const order = best ? compareWork(model.blocks.get(one.tip), model.blocks.get(best.tip)) : 1;
         if (order > 0 || (order === 0 && one.blocks.has(main))) best = one;
     }
     if (best) return best.tip;
     // No node runs, so the main chain stays as it was.
-    if (room.blocks.has(main)) return main;
+    if (model.blocks.has(main)) return main;
     let highest = null;
-    for (const block of room.blocks.values()) {
+    for (const block of model.blocks.values()) {
         if (!block.private && (!highest || block.height > highest.height)) highest = block;
     }
     return highest?.hash ?? null;
@@ -56,10 +56,10 @@ function choose(room, followed, main) {
  * The blocks beside the main chain, as branches from a fork to a tip. Blocks that two branches share belong to the
  * higher one.
  */
-function segmentsBeside(room, trunk) {
+function segmentsBeside(model, trunk) {
     const taken = new Set(trunk);
     const segments = [];
-    for (const run of sideBranches(room, taken)) {
+    for (const run of sideBranches(model, taken)) {
         const [hashes, first] = [run.map((block) => block.hash), run.at(-1)];
         for (const hash of hashes) taken.add(hash);
         segments.push({ hashes, from: first.height, to: run[0].height, root: first.hash, parent: first.prev });
@@ -81,16 +81,16 @@ function assignLanes(segments, lanes) {
     return Math.max(1, taken.length);
 }
 
-function nameBranches(room, segments, lanes, alive) {
+function nameBranches(model, segments, lanes, alive) {
     let next = 1;
     for (const segment of segments) {
-        const isPrivate = segment.hashes.some((hash) => room.blocks.get(hash).private);
+        const isPrivate = segment.hashes.some((hash) => model.blocks.get(hash).private);
         const isAlive = segment.hashes.some((hash) => alive.has(hash));
         const letter = isAlive ? LETTERS[Math.min(next++, LETTERS.length - 1)] : null;
         for (const hash of segment.hashes) {
             const place = lanes.get(hash);
             place.letter = letter;
-            if (isPrivate && room.blocks.get(hash).private) place.kind = "private";
+            if (isPrivate && model.blocks.get(hash).private) place.kind = "private";
             else if (alive.has(hash)) place.kind = "fork";
         }
     }

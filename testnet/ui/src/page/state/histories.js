@@ -34,16 +34,16 @@ const LANES = 3;
  */
 
 /**
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @returns {{ picture: Picture, colours: Colours }}
  */
-export function histories(room) {
-    const leaves = leavesOf(room);
+export function histories(model) {
+    const leaves = leavesOf(model);
     const common = inAll(leaves.map((leaf) => leaf.chain));
-    const fork = room.blocks.get(leaves[0]?.chain.find((hash) => common.has(hash)));
-    const colours = leaves.length > 1 ? colour(room, leaves, common) : [];
+    const fork = model.blocks.get(leaves[0]?.chain.find((hash) => common.has(hash)));
+    const colours = leaves.length > 1 ? colour(model, leaves, common) : [];
     const branches =
-        leaves.length > 1 ? compete(room, leaves, common, colours, fork) : leaves.map((leaf) => alone(leaf));
+        leaves.length > 1 ? compete(model, leaves, common, colours, fork) : leaves.map((leaf) => alone(leaf));
     const places = new Map();
     for (const hash of common) places.set(hash, { lane: 0, tone: "plain" });
     branches.forEach((branch, lane) => {
@@ -53,41 +53,41 @@ export function histories(room) {
     });
     const tones = new Map();
     for (const branch of branches) for (const node of branch.nodes) tones.set(node, branch.tone);
-    placeLost(room, places, branches);
+    placeLost(model, places, branches);
     const height = Math.max(0, ...branches.filter((branch) => !branch.secret).map((branch) => branch.height));
-    return { picture: { branches, height, places, tones, groups: groupsOf(room) }, colours };
+    return { picture: { branches, height, places, tones, groups: groupsOf(model) }, colours };
 }
 
 /** The blocks that some nodes follow and others refuse, each with its `rule`, `followers` and `refusers`. */
-export function refusalsOf(room) {
-    return room.condition.filter(({ said }) => said.key === "condition.refused").map(({ said }) => said.values);
+export function refusalsOf(model) {
+    return model.condition.filter(({ said }) => said.key === "condition.refused").map(({ said }) => said.values);
 }
 
 /** The rule by which others refuse the history of these nodes, if they do. */
-function ruleBrokenBy(room, nodes) {
-    return refusalsOf(room).find(({ followers: all }) => nodes.some((node) => all.includes(node)))?.rule;
+function ruleBrokenBy(model, nodes) {
+    return refusalsOf(model).find(({ followers: all }) => nodes.some((node) => all.includes(node)))?.rule;
 }
 
 /** Gives every history its colour: the one that it had before, or the next free one. */
-function colour(room, leaves, common) {
+function colour(model, leaves, common) {
     const taken = new Set();
     for (const leaf of leaves) {
-        const own = room.colours.find(
+        const own = model.colours.find(
             (one) => !taken.has(one) && leaf.chain.includes(one.root) && !common.has(one.root),
         );
         leaf.known = leaf.brokenRule && own?.tone !== "red" ? undefined : own;
         if (leaf.known) taken.add(leaf.known);
     }
-    const colours = room.colours.filter((one) => taken.has(one));
+    const colours = model.colours.filter((one) => taken.has(one));
     const fresh = leaves
         .filter((leaf) => !leaf.known)
-        .sort((a, b) => rootOf(room, a, common).seen_ms - rootOf(room, b, common).seen_ms);
+        .sort((a, b) => rootOf(model, a, common).seen_ms - rootOf(model, b, common).seen_ms);
     for (const leaf of fresh) {
         const free =
-            [...toneOfSide(room, leaf), ...TONES].find((tone) => colours.every((one) => one.tone !== tone)) ??
+            [...toneOfSide(model, leaf), ...TONES].find((tone) => colours.every((one) => one.tone !== tone)) ??
             TONES.at(-1);
-        const root = rootOf(room, leaf, common);
-        const isHers = leaf.secret || (room.selfish && root.miner === room.selfish.miner);
+        const root = rootOf(model, leaf, common);
+        const isHers = leaf.secret || (model.selfish && root.miner === model.selfish.miner);
         leaf.known = { root: root.hash, tone: isHers || leaf.brokenRule ? "red" : free };
         colours.push(leaf.known);
     }
@@ -96,14 +96,14 @@ function colour(room, leaves, common) {
 }
 
 /** In a split hall, a history gets the colour that the phones of its side show. */
-function toneOfSide(room, leaf) {
-    const orange = new Set(room.class?.orange);
+function toneOfSide(model, leaf) {
+    const orange = new Set(model.class?.orange);
     if (orange.size === 0) return [];
-    return [leaf.nodes.some((index) => orange.has(room.nodes.get(index).name)) ? "b" : "a"];
+    return [leaf.nodes.some((index) => orange.has(model.nodes.get(index).name)) ? "b" : "a"];
 }
 
 /** The competing histories, in the order of their lanes. */
-function compete(room, leaves, common, colours, fork) {
+function compete(model, leaves, common, colours, fork) {
     const place = (leaf) => colours.indexOf(leaf.known);
     const sorted = [...leaves].sort((a, b) => place(a) - place(b));
     return sorted.map((leaf) => ({
@@ -112,7 +112,7 @@ function compete(room, leaves, common, colours, fork) {
         tip: leaf.tip,
         height: leaf.height,
         length: leaf.chain.filter((hash) => !common.has(hash)).length,
-        work: workSince(room, leaf, fork),
+        work: workSince(model, leaf, fork),
         nodes: leaf.nodes,
         secret: leaf.secret,
         blocks: new Set(leaf.chain),
@@ -133,17 +133,17 @@ function alone(leaf) {
 }
 
 /** The first block of a branch. */
-function rootOf(room, leaf, common) {
+function rootOf(model, leaf, common) {
     const own = leaf.chain.filter((hash) => !common.has(hash));
     // The public history has none while only an attacker has found a block.
-    return room.blocks.get(own.at(-1) ?? leaf.tip);
+    return model.blocks.get(own.at(-1) ?? leaf.tip);
 }
 
 /** The running nodes at each tip. @returns {Map<string, number[]>} */
-export function followers(room) {
+export function followers(model) {
     const tips = new Map();
-    for (const node of room.running) {
-        const tip = room.knownTip(node);
+    for (const node of model.running) {
+        const tip = model.knownTip(node);
         if (tip) push(tips, tip, node.index);
     }
     return tips;
@@ -162,9 +162,9 @@ export function extendsTip(block, branches) {
  * A block and its ancestors, as far as they are known and not `placed`. @param {{ has: (hash: string) => boolean }}
  * placed
  */
-export function chainOf(room, tip, placed = new Set()) {
+export function chainOf(model, tip, placed = new Set()) {
     const chain = [];
-    for (let block = room.blocks.get(tip); block && !placed.has(block.hash); block = room.blocks.get(block.prev))
+    for (let block = model.blocks.get(tip); block && !placed.has(block.hash); block = model.blocks.get(block.prev))
         chain.push(block);
     return chain;
 }
@@ -173,25 +173,25 @@ export function chainOf(room, tip, placed = new Set()) {
  * The branches beside the `placed` blocks, the highest first, each from its tip downwards. What the caller places is
  * not a part of later branches.
  */
-export function* sideBranches(room, placed) {
-    const parents = new Set([...room.blocks.values()].map((block) => block.prev));
-    const tips = [...room.blocks.values()].filter((block) => !placed.has(block.hash) && !parents.has(block.hash));
-    for (const tip of tips.sort((a, b) => b.height - a.height)) yield chainOf(room, tip.hash, placed);
+export function* sideBranches(model, placed) {
+    const parents = new Set([...model.blocks.values()].map((block) => block.prev));
+    const tips = [...model.blocks.values()].filter((block) => !placed.has(block.hash) && !parents.has(block.hash));
+    for (const tip of tips.sort((a, b) => b.height - a.height)) yield chainOf(model, tip.hash, placed);
 }
 
 /** The tips that are not part of another tip's chain, with their chains and the nodes that follow them. */
-function leavesOf(room) {
-    const tips = followers(room);
-    const secret = secretTip(room);
+function leavesOf(model) {
+    const tips = followers(model);
+    const secret = secretTip(model);
     if (secret && !tips.has(secret.hash)) tips.set(secret.hash, []);
     // No node runs, so the page shows the highest chain that it knows.
-    if (tips.size === 0 && room.blocks.size > 0)
-        tips.set([...room.blocks.values()].reduce((a, b) => (b.height > a.height ? b : a)).hash, []);
-    const sorted = [...tips].sort(([a], [b]) => room.blocks.get(b).height - room.blocks.get(a).height);
+    if (tips.size === 0 && model.blocks.size > 0)
+        tips.set([...model.blocks.values()].reduce((a, b) => (b.height > a.height ? b : a)).hash, []);
+    const sorted = [...tips].sort(([a], [b]) => model.blocks.get(b).height - model.blocks.get(a).height);
     const leaves = [];
     const late = [];
     for (const [tip, nodes] of sorted) {
-        const brokenRule = ruleBrokenBy(room, nodes);
+        const brokenRule = ruleBrokenBy(model, nodes);
         // Nodes that refuse the blocks above their tip are not late.
         const on = leaves.filter((leaf) => leaf.chain.includes(tip) && leaf.brokenRule === brokenRule);
         // What others follow is a history of its own, also if an attacker builds on its tip.
@@ -199,12 +199,12 @@ function leavesOf(room) {
             late.push({ on, nodes });
             continue;
         }
-        const chain = chainOf(room, tip).map((block) => block.hash);
+        const chain = chainOf(model, tip).map((block) => block.hash);
         leaves.push({
             tip,
             chain,
             nodes: [...nodes],
-            height: room.blocks.get(tip).height,
+            height: model.blocks.get(tip).height,
             // A node may report her tip before the block is known to be public.
             secret: tip === secret?.hash && nodes.length === 0,
             brokenRule,
@@ -229,11 +229,11 @@ function push(lists, key, value) {
 }
 
 /** The newest block that only an attacker has. After the end of an attack its secret blocks do not count. */
-function secretTip(room) {
+function secretTip(model) {
     let top = null;
-    const isHiding = room.selfish || (room.attack && room.attack.phase !== "done");
+    const isHiding = model.selfish || (model.attack && model.attack.phase !== "done");
     if (!isHiding) return top;
-    for (const block of room.blocks.values()) if (block.private && block.height > (top?.height ?? -1)) top = block;
+    for (const block of model.blocks.values()) if (block.private && block.height > (top?.height ?? -1)) top = block;
     return top;
 }
 
@@ -246,12 +246,12 @@ function inAll(chains) {
  * The work of a branch since the fork, measured in blocks with the difficulty of the last common one. Of secret blocks
  * only the number is known.
  */
-function workSince(room, leaf, fork) {
-    const above = leaf.chain.filter((hash) => room.blocks.get(hash).height > (fork?.height ?? -1));
-    const tip = room.blocks.get(above.find((hash) => room.blocks.get(hash).work));
-    const hidden = above.filter((hash) => !room.blocks.get(hash).work).length;
+function workSince(model, leaf, fork) {
+    const above = leaf.chain.filter((hash) => model.blocks.get(hash).height > (fork?.height ?? -1));
+    const tip = model.blocks.get(above.find((hash) => model.blocks.get(hash).work));
+    const hidden = above.filter((hash) => !model.blocks.get(hash).work).length;
     if (!tip || !fork?.work) return above.length;
-    const before = room.blocks.get(fork.prev)?.work;
+    const before = model.blocks.get(fork.prev)?.work;
     const unit = number(fork.work) - (before ? number(before) : 0n);
     if (unit <= 0n) return above.length;
     return Number(((number(tip.work) - number(fork.work)) * 100n) / unit) / 100 + hidden;
@@ -260,10 +260,10 @@ function workSince(room, leaf, fork) {
 const number = (hex) => BigInt(`0x${hex}`);
 
 /** Places the branches that no node follows where there is space. The others are not drawn. */
-function placeLost(room, places, branches) {
+function placeLost(model, places, branches) {
     const taken = Array.from({ length: LANES }, () => []);
-    for (const [hash, { lane }] of places) taken[lane].push(room.blocks.get(hash).height);
-    for (const run of sideBranches(room, places)) {
+    for (const [hash, { lane }] of places) taken[lane].push(model.blocks.get(hash).height);
+    for (const run of sideBranches(model, places)) {
         if (extendsTip(run.at(-1), branches)) continue;
 
         const [from, to] = [run.at(-1).height - 1, run[0].height + 1];
@@ -283,9 +283,9 @@ function placeLost(room, places, branches) {
  * because one that is down comes back. For nodes that run elsewhere we do not know the cuts: there, every missing link
  * separates.
  */
-function groupsOf(room) {
-    const { watched } = room.network;
-    const running = [...room.nodes.values()]
+function groupsOf(model) {
+    const { watched } = model.network;
+    const running = [...model.nodes.values()]
         .filter((node) => node.running && (node.answers || !watched))
         .map((node) => node.index);
     const joins = (link) => (watched ? link.state === "up" : link.state !== "cut");
@@ -297,7 +297,7 @@ function groupsOf(room) {
         group.set(index, root);
         return root;
     };
-    for (const link of room.linksShown) {
+    for (const link of model.linksShown) {
         if (joins(link) && group.has(link.a) && group.has(link.b)) group.set(find(link.a), find(link.b));
     }
     const groups = new Map();

@@ -22,15 +22,15 @@ import { say } from "../common/words.js";
 /**
  * Both histories of an attack. After its verdict they depend only on its record, so they stand still.
  * @param {Record<string, any>} attack
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @returns {Lane[]}
  */
-export function lanesOf(attack, room) {
-    const honest = honestLane(attack, room);
-    const hers = attackersLane(attack, room);
+export function lanesOf(attack, model) {
+    const honest = honestLane(attack, model);
+    const hers = attackersLane(attack, model);
     const dropped = /** @type {const} */ ({ state: "lost", tone: "lost", fate: say("double.dropped") });
 
-    if (attack.verdict?.double_spent ?? room.isRobbed(attack)) {
+    if (attack.verdict?.double_spent ?? model.isRobbed(attack)) {
         return [
             { ...honest, ...dropped },
             { ...hers, state: "unspent", fate: say("double.hers"), isSecret: false, hasRewards: true },
@@ -40,15 +40,15 @@ export function lanesOf(attack, room) {
 }
 
 /** @returns {Lane} */
-function honestLane(attack, room) {
+function honestLane(attack, model) {
     const { price, change } = attack.coins;
     /** @type {Lane["outputs"]} */
     const outputs = [[[price], say("double.to-bob")]];
     if (change) outputs.push([[change], say("double.change")]);
 
     const paidIn = blockOfPayment(attack);
-    const payment = attack.verdict ? null : room.payments.get(attack.payment);
-    const waits = payment ? ["waits", "back"].includes(whereIs(payment, room, room.picture).state) : paidIn === null;
+    const payment = attack.verdict ? null : model.payments.get(attack.payment);
+    const waits = payment ? ["waits", "back"].includes(whereIs(payment, model, model.picture).state) : paidIn === null;
 
     return {
         name: "public",

@@ -56,16 +56,16 @@ export class Moments {
     }
 
     /** Lets time pass, and removes what has ended. Returns whether this changed what is shown. */
-    pass(room) {
-        const now = { page: performance.now(), network: room.now() };
+    pass(model) {
+        const now = { page: performance.now(), network: model.now() };
         const wasFork = this.isFork;
-        if (now.network !== this.last.network && room.speed > 0) this.watched += now.page - this.last.page;
+        if (now.network !== this.last.network && model.speed > 0) this.watched += now.page - this.last.page;
         this.last = now;
         let isChanged = this.hurry(now.page) || wasFork !== this.isFork;
         for (const name of /** @type {const} */ (["joined", "paid", "attack"])) {
             if (!this[name] || this.watched < this[name].ends) continue;
             // An interrupted attack is the last picture of its scene, until the user goes on.
-            if (name === "attack" && room.isScene && room.source.allowed) continue;
+            if (name === "attack" && model.isScene && model.source.allowed) continue;
             this[name] = null;
             isChanged = true;
         }
@@ -91,16 +91,16 @@ export class Moments {
 
     /**
      * Notices what has happened since the last picture.
-     * @param {import("./state.js").Room} room
+     * @param {import("./state.js").ViewModel} model
      * @param {import("./histories.js").Picture} picture
      */
-    follow(room, picture) {
-        this.pass(room);
+    follow(model, picture) {
+        this.pass(model);
         this.followBlocks(picture);
-        this.followFinds(room, picture);
-        this.followFork(room, picture);
-        this.followPayments(room, picture);
-        this.followEnding(room);
+        this.followFinds(model, picture);
+        this.followFork(model, picture);
+        this.followPayments(model, picture);
+        this.followEnding(model);
     }
 
     followBlocks({ height }) {
@@ -110,22 +110,22 @@ export class Moments {
         this.hurry(this.last.page);
     }
 
-    followFinds(room, { branches }) {
+    followFinds(model, { branches }) {
         // A block's miner may be known later than the block.
-        const tips = branches.map(({ tip }) => room.blocks.get(tip)).filter((block) => block.miner || !this.tips);
+        const tips = branches.map(({ tip }) => model.blocks.get(tip)).filter((block) => block.miner || !this.tips);
         for (const { hash, height, miner } of tips.filter((block) => this.tips && !this.tips.has(block.hash))) {
-            const phone = room.phoneCalled(miner);
+            const phone = model.phoneCalled(miner);
             if (phone) this.found = { name: miner, node: phone.index, height, hash, ends: this.last.page + FEAST_MS };
         }
         this.tips = new Set(tips.map(({ hash }) => hash));
     }
 
-    followFork(room, picture) {
+    followFork(model, picture) {
         const open = picture.branches.filter((branch) => !branch.secret);
         const isParted = picture.groups.length > 1;
         if (open.length > 1) {
-            const payments = [...room.payments.values()].filter(
-                (payment) => room.isOurs(payment) && whereIs(payment, room, picture).state === "only",
+            const payments = [...model.payments.values()].filter(
+                (payment) => model.isOurs(payment) && whereIs(payment, model, picture).state === "only",
             );
             // One block against one is an ordinary fork, even if the network is split.
             const isSplit = isParted && open.some((branch) => branch.length > 1);
@@ -137,7 +137,7 @@ export class Moments {
             };
         } else if (this.fork && open.length === 1) {
             const gone = this.fork.payments.filter(
-                (payment) => !currentVersion(payment, room).blocks.some((hash) => open[0].blocks.has(hash)),
+                (payment) => !currentVersion(payment, model).blocks.some((hash) => open[0].blocks.has(hash)),
             );
             if (this.fork.parted || this.isFork) {
                 const own = [...this.fork.places].filter(
@@ -156,10 +156,10 @@ export class Moments {
         if (isParted) this.joined = null;
     }
 
-    followPayments(room, picture) {
-        const ours = [...room.payments.values()].filter((payment) => room.isOurs(payment));
+    followPayments(model, picture) {
+        const ours = [...model.payments.values()].filter((payment) => model.isOurs(payment));
         const settled = new Set(
-            ours.filter((payment) => whereIs(payment, room, picture).state === "in").map(({ txid }) => txid),
+            ours.filter((payment) => whereIs(payment, model, picture).state === "in").map(({ txid }) => txid),
         );
         const fresh = ours
             .filter(({ txid }) => this.known && settled.has(txid) && !this.known.settled.has(txid))
@@ -172,16 +172,16 @@ export class Moments {
 
     /**
      * A new attack or payment ends the last screen. A payment that the reorg has returned to a mempool is not new.
-     * @param {import("./state.js").Room} room
+     * @param {import("./state.js").ViewModel} model
      */
-    followEnding(room) {
+    followEnding(model) {
         if (!this.ending) return;
 
         const { payment, conflict, started_ms: started } = this.ending;
         const isNew = ({ txid, seen_ms: seen }) => seen > this.endedAt && txid !== payment && txid !== conflict;
-        const hasNewPayment = [...room.payments.values()].some((one) => isNew(one) && room.isOurs(one));
-        const hasNewAttack = room.attack && room.attack.started_ms !== started;
-        if (hasNewPayment || hasNewAttack) room.leaveEnding();
+        const hasNewPayment = [...model.payments.values()].some((one) => isNew(one) && model.isOurs(one));
+        const hasNewAttack = model.attack && model.attack.started_ms !== started;
+        if (hasNewPayment || hasNewAttack) model.leaveEnding();
     }
 
     /**

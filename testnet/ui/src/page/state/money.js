@@ -45,17 +45,17 @@ export const firstTxid = ({ txid, original }) => original ?? txid;
 /**
  * The version that stands for a payment: the one in the best chain, or else the newest.
  * @param {Version} payment
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @returns {Version}
  */
-export function currentVersion(payment, room) {
-    const versions = [...room.payments.values()].filter((other) => firstTxid(other) === firstTxid(payment));
+export function currentVersion(payment, model) {
+    const versions = [...model.payments.values()].filter((other) => firstTxid(other) === firstTxid(payment));
     return versions.find(({ height }) => typeof height === "number") ?? versions.at(-1) ?? payment;
 }
 
-/** Each payment once, in the order of the first versions. @param {import("./state.js").Room} room */
-export const currentPayments = (room) => [
-    ...new Set([...room.payments.values()].map((payment) => currentVersion(payment, room))),
+/** Each payment once, in the order of the first versions. @param {import("./state.js").ViewModel} model */
+export const currentPayments = (model) => [
+    ...new Set([...model.payments.values()].map((payment) => currentVersion(payment, model))),
 ];
 
 /** The names of the colours, for texts. */
@@ -80,12 +80,12 @@ export const COLOUR = {
 
 /**
  * @param {any} payment
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @param {import("./histories.js").Picture} picture
  * @returns {Place}
  */
-export function whereIs(payment, room, picture) {
-    const blocks = (payment.blocks ?? []).map((hash) => room.blocks.get(hash)).filter(Boolean);
+export function whereIs(payment, model, picture) {
+    const blocks = (payment.blocks ?? []).map((hash) => model.blocks.get(hash)).filter(Boolean);
     const living = picture.branches.filter((branch) => !branch.secret);
     const having = living.filter((branch) => blocks.some((block) => branch.blocks.has(block.hash)));
     const block = blocks.find((one) => having[0]?.blocks.has(one.hash));
@@ -98,7 +98,7 @@ export function whereIs(payment, room, picture) {
     if (having.length > 0) {
         const { tone } = having[0];
         const missing = living.filter((branch) => !having.includes(branch)).flatMap((branch) => branch.nodes);
-        const reader = room.wallets.find((wallet) => wallet.name === payment.to && missing.includes(wallet.node));
+        const reader = model.wallets.find((wallet) => wallet.name === payment.to && missing.includes(wallet.node));
         const values = { height: block.height, colour: COLOUR[tone], who: person(reader?.name) };
         return {
             state: "only",
@@ -114,8 +114,8 @@ export function whereIs(payment, room, picture) {
     if (isOld && payment.nodes.length === 0)
         return { state: "in", text: say("payment.old", { height }), tone: "good", height };
 
-    const isAboveTip = ({ hash }) => chainOf(room, hash).some((one) => extendsTip(one, living));
-    return underWay(payment, room, blocks.find((one) => !isAboveTip(one))?.height, blocks.some(isAboveTip));
+    const isAboveTip = ({ hash }) => chainOf(model, hash).some((one) => extendsTip(one, living));
+    return underWay(payment, model, blocks.find((one) => !isAboveTip(one))?.height, blocks.some(isAboveTip));
 }
 
 /**
@@ -124,18 +124,18 @@ export function whereIs(payment, room, picture) {
  * @param {boolean} isComing Whether it has left the mempools for a block that is not drawn yet.
  * @returns {Place}
  */
-function underWay(payment, room, dropped, isComing) {
+function underWay(payment, model, dropped, isComing) {
     const waits = payment.nodes.length;
-    const running = room.tellers.length;
+    const running = model.tellers.length;
     if (waits > 0 || isComing) {
         const known = waits > 0 && waits < running ? ` ${say("payment.known", { waits, running })}` : "";
-        const ahead = paymentsAhead(room, payment.txid);
+        const ahead = paymentsAhead(model, payment.txid);
         const waiting = ahead > 0 ? say("payment.queued", { n: ahead }) : say("payment.waits");
         const text = dropped === undefined ? waiting : say("payment.back", { height: dropped });
         return { state: dropped === undefined ? "waits" : "back", text: text + known, tone: "gold", height: null };
     }
     const lost = (text) => /** @type {Place} */ ({ state: "lost", text, tone: "lost", height: dropped ?? null });
-    const current = currentVersion(payment, room);
+    const current = currentVersion(payment, model);
     if (current.txid !== payment.txid)
         return lost(current.fee > payment.fee ? say("payment.replaced") : say("payment.not-needed"));
     if (payment.gone === "replaced") return lost(say("payment.replaced"));
@@ -148,17 +148,17 @@ function underWay(payment, room, dropped, isComing) {
 }
 
 /** A list of nodes by their numbers, such as "1–4 and 7". */
-export function nodesInWords(room, indices) {
-    const phones = indices.filter((index) => room.nodes.get(index)?.phone).length;
+export function nodesInWords(model, indices) {
+    const phones = indices.filter((index) => model.nodes.get(index)?.phone).length;
     if (phones > 0)
         return say("nodes.and-phones", {
             list: nodesInWords(
-                room,
-                indices.filter((index) => !room.nodes.get(index)?.phone),
+                model,
+                indices.filter((index) => !model.nodes.get(index)?.phone),
             ),
             n: phones,
         });
-    const numbers = indices.map((index) => Number(mark(room.name(index)))).sort((a, b) => a - b);
+    const numbers = indices.map((index) => Number(mark(model.name(index)))).sort((a, b) => a - b);
     const runs = [];
     for (const number of numbers) {
         const last = runs.at(-1);

@@ -1,5 +1,5 @@
 // The queue of a rush hour: which payment waits for which block. The crowd's payments are only in the queue. Those of
-// people are also in `room.payments`, and that is how the page tells them apart.
+// people are also in `model.payments`, and that is how the page tells them apart.
 
 import { figure, say } from "../common/words.js";
 
@@ -47,7 +47,7 @@ export function drawnPayments(payments, most, isMarked) {
 
 /**
  * How many payments are ahead of one that must wait for a later block than the next. Otherwise 0.
- * @param {{ crowd: { queue: { blocks: QueuedBlock[] } } | null }} room
+ * @param {{ crowd: { queue: { blocks: QueuedBlock[] } } | null }} model
  * @param {string} txid
  */
 export function paymentsAhead({ crowd }, txid) {

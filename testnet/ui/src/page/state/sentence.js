@@ -16,30 +16,30 @@ const LOST = 2;
  */
 
 /**
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @param {import("./histories.js").Picture} picture
  * @returns {Part[]}
  */
-export function sentence(room, picture) {
-    const { attack, moments } = room;
+export function sentence(model, picture) {
+    const { attack, moments } = model;
     if (attack && attack.phase !== "done")
-        return room.isPublished ? parts("sentence.attack.shows") : duringAttack(attack);
+        return model.isPublished ? parts("sentence.attack.shows") : duringAttack(attack);
     if (moments.ending) return afterAttack(moments.ending);
     if (moments.attack) return afterAttack(moments.attack.attack);
-    if (room.eclipse) return eclipsed(room);
-    const [refusal] = refusalsOf(room);
+    if (model.eclipse) return eclipsed(model);
+    const [refusal] = refusalsOf(model);
     if (refusal) return refused(refusal);
-    if (picture.groups.length > 1) return parted(room, picture);
+    if (picture.groups.length > 1) return parted(model, picture);
     // What ends before one has read it is no news.
-    if (moments.isFast) return fast(room, picture);
+    if (moments.isFast) return fast(model, picture);
     if (moments.isFork) return forked(picture);
-    const gone = missing(room);
+    const gone = missing(model);
     if (gone) return gone;
-    if (room.selfish) return selfish(room.selfish);
-    if (moments.joined) return joined(room, moments.joined);
-    if (moments.found && !room.isScene)
+    if (model.selfish) return selfish(model.selfish);
+    if (moments.joined) return joined(model, moments.joined);
+    if (moments.found && !model.isScene)
         return parts("sentence.found", { name: moments.found.name, height: moments.found.height });
-    return underWay(room, picture) ?? (room.question ? [{ text: room.question }] : calm(room, picture));
+    return underWay(model, picture) ?? (model.question ? [{ text: model.question }] : calm(model, picture));
 }
 
 function duringAttack(attack) {
@@ -77,11 +77,11 @@ function afterAttack(attack) {
     return attack.verdict.double_spent ? parts("sentence.attack.won") : parts("sentence.attack.lost");
 }
 
-function eclipsed(room) {
-    const victim = room.peopleAt(room.eclipse.victim)[0];
+function eclipsed(model) {
+    const victim = model.peopleAt(model.eclipse.victim)[0];
     return victim
         ? parts("sentence.eclipse", { who: person(victim.name) })
-        : parts("sentence.eclipse.node", { node: room.eclipse.victim + 1 });
+        : parts("sentence.eclipse.node", { node: model.eclipse.victim + 1 });
 }
 
 function refused(refusal) {
@@ -92,20 +92,20 @@ function selfish({ blocks }) {
     return blocks.length === 0 ? parts("sentence.selfish") : parts("sentence.selfish.hides", { n: blocks.length });
 }
 
-function parted(room, picture) {
+function parted(model, picture) {
     const [first, others, ...more] = picture.groups;
     const open = picture.branches.filter((branch) => !branch.secret).length;
     const result =
         open === 1
             ? ""
-            : room.speed === 0
+            : model.speed === 0
               ? say("sentence.parted.still", { n: open })
               : say("sentence.parted.grow", { n: open });
     if (more.length > 0) return parts("sentence.parted.groups", { n: picture.groups.length, result });
     const values = {
-        a: nodesInWords(room, first),
+        a: nodesInWords(model, first),
         n: first.length,
-        b: nodesInWords(room, others),
+        b: nodesInWords(model, others),
         m: others.length,
         toneA: toneOf(picture, first),
         toneB: toneOf(picture, others),
@@ -127,8 +127,8 @@ function forked(picture) {
     return one.length === 1 ? parts("sentence.fork") : parts("sentence.fork.equal");
 }
 
-function joined(room, { parted: wasParted, payments }) {
-    const payment = room.payments.get(payments[0]);
+function joined(model, { parted: wasParted, payments }) {
+    const payment = model.payments.get(payments[0]);
     const lost = !payment
         ? ""
         : payments.length === 1
@@ -137,46 +137,48 @@ function joined(room, { parted: wasParted, payments }) {
     return wasParted ? parts("sentence.joined.parted", { lost }) : parts("sentence.joined", { lost });
 }
 
-function missing(room) {
-    const all = [...room.nodes.values()].filter((node) => !node.phone);
+function missing(model) {
+    const all = [...model.nodes.values()].filter((node) => !node.phone);
     const down = all.filter((node) => !node.running).map((node) => node.index);
     const silent = all.filter((node) => node.running && node.answers === false).map((node) => node.index);
     if (all.length > 0 && down.length === all.length) return parts("sentence.down.all");
-    if (down.length > 0) return parts("sentence.down", { n: down.length, nodes: nodesInWords(room, down) });
-    return silent.length > 0 ? parts("sentence.silent", { n: silent.length, nodes: nodesInWords(room, silent) }) : null;
+    if (down.length > 0) return parts("sentence.down", { n: down.length, nodes: nodesInWords(model, down) });
+    return silent.length > 0
+        ? parts("sentence.silent", { n: silent.length, nodes: nodesInWords(model, silent) })
+        : null;
 }
 
 /** Tells about our latest payment while it waits, and for some time after its block. */
-function underWay(room, picture) {
-    const payment = currentPayments(room).findLast((one) => room.isOurs(one));
+function underWay(model, picture) {
+    const payment = currentPayments(model).findLast((one) => model.isOurs(one));
     if (!payment) return null;
-    const place = whereIs(payment, room, picture);
+    const place = whereIs(payment, model, picture);
     const [from, to] = [person(payment.from), person(payment.to, say("payment.address"))];
-    if (place.state === "waits" && paymentsAhead(room, payment.txid) > 0)
+    if (place.state === "waits" && paymentsAhead(model, payment.txid) > 0)
         return parts("sentence.payment.outbid", { from, to });
     if (place.state === "waits" || place.state === "back")
-        return room.speed === 0
+        return model.speed === 0
             ? parts("sentence.payment.still", { from, to })
             : parts("sentence.payment", { from, to });
-    return room.moments.paid?.txid === payment.txid
+    return model.moments.paid?.txid === payment.txid
         ? parts("sentence.payment.in", { from, height: place.height })
         : null;
 }
 
 /** With many blocks a second, only what stays true for some time can be read. */
-function fast(room, picture) {
-    if (room.selfish) return parts("sentence.fast.selfish");
+function fast(model, picture) {
+    if (model.selfish) return parts("sentence.fast.selfish");
     const highest = picture.branches[0]?.height ?? 0;
-    const recent = [...room.blocks.values()].filter((block) => !block.private && block.height > highest - HEIGHTS);
+    const recent = [...model.blocks.values()].filter((block) => !block.private && block.height > highest - HEIGHTS);
     return recent.length > HEIGHTS + LOST
         ? parts("sentence.fast.forks")
-        : parts("sentence.fast", { n: room.nodes.size });
+        : parts("sentence.fast", { n: model.nodes.size });
 }
 
-function calm(room, picture) {
-    const count = room.running.length;
-    if (room.speed === 0) return parts("sentence.calm.still", { n: count });
-    if (room.crowd) return parts("sentence.crowd");
+function calm(model, picture) {
+    const count = model.running.length;
+    if (model.speed === 0) return parts("sentence.calm.still", { n: count });
+    if (model.crowd) return parts("sentence.crowd");
     return picture.branches[0]?.height > 0
         ? parts("sentence.calm", { n: count })
         : parts("sentence.calm.first", { n: count });

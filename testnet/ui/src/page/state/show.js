@@ -23,18 +23,18 @@ const PAYMENTS = 2;
  */
 
 /**
- * @param {import("./state.js").Room} room
+ * @param {import("./state.js").ViewModel} model
  * @returns {Shown}
  */
-export function show(room) {
-    const { picture, moments } = room;
-    const told = currentPayments(room).filter((payment) => !room.isScene || room.isOurs(payment));
-    const attack = room.attack && room.attack.phase !== "done" ? room.attack : moments.ending;
+export function show(model) {
+    const { picture, moments } = model;
+    const told = currentPayments(model).filter((payment) => !model.isScene || model.isOurs(payment));
+    const attack = model.attack && model.attack.phase !== "done" ? model.attack : moments.ending;
     return {
         ...picture,
-        sentence: sentence(room, picture),
-        attacker: attackerOf(room),
-        doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, room) } : null,
+        sentence: sentence(model, picture),
+        attacker: attackerOf(model),
+        doubleSpend: attack?.coins ? { attack, lanes: lanesOf(attack, model) } : null,
         ending: moments.ending,
         found: moments.found,
         payments: told.slice(-PAYMENTS).reverse(),

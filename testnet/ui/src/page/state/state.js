@@ -32,7 +32,7 @@ export function rulesInWords({ status, height, statistics: { threshold, period }
     return status === "failed" ? say("rules.failed") : say("rules.defined");
 }
 
-export class Room {
+export class ViewModel {
     /** @param {import("../page.js").Source} source */
     constructor(source) {
         this.source = source;

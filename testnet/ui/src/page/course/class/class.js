@@ -23,9 +23,9 @@ const WARNINGS = {
 
 /** It is one of the steps of page.js. */
 export class ClassView {
-    /** @param {import("../../state/state.js").Room} room */
-    constructor(room) {
-        this.room = room;
+    /** @param {import("../../state/state.js").ViewModel} model */
+    constructor(model) {
+        this.model = model;
         /** Whether the code covers another view, for those who come late. */
         this.isCalled = false;
         /** The answer to the lecturer's last button. */
@@ -41,7 +41,7 @@ export class ClassView {
         byId("view-class").hidden = !isCalled && document.body.dataset.view !== "class";
         setAttribute(document.body, "data-code", isCalled ? "" : null);
         setText(byId("class-begin"), isCalled ? say("scene.next") : say("class.begin"));
-        this.room.touch("class");
+        this.model.touch("class");
     }
 
     forward() {
@@ -51,21 +51,21 @@ export class ClassView {
     }
 
     get isSplit() {
-        return this.room.linksShown.some((link) => link.state === "cut");
+        return this.model.linksShown.some((link) => link.state === "cut");
     }
 
     /** Does what a button in the lecturer's window stands for. `name` is a nickname, for `mute`. */
     async press(button, name) {
-        const { room } = this;
-        const { class: own } = room;
+        const { model } = this;
+        const { class: own } = model;
         if (button === "code") return this.call(!this.isCalled);
         /** @type {Map<string, [string, object]>} */
         const controls = new Map([
             ["coins", ["coins", { amount: COINS }]],
             ["lock", ["lock", { locked: !own.locked }]],
             ["tap", ["tap", { taps: !own.by_tapping }]],
-            ["split", this.isSplit ? ["heal", {}] : ["partition", { side: leftHalf(room) }]],
-            ["arm", ["arm", { side: own.attackers > 0 ? [] : leftHalf(room) }]],
+            ["split", this.isSplit ? ["heal", {}] : ["partition", { side: leftHalf(model) }]],
+            ["arm", ["arm", { side: own.attackers > 0 ? [] : leftHalf(model) }]],
             ["cheat", ["cheat", { forged: false }]],
             ["forge", ["cheat", { forged: true }]],
             ["mute", ["mute", { name }]],
@@ -73,7 +73,7 @@ export class ClassView {
         if (!controls.has(button)) return undefined;
         const [action, body] = controls.get(button);
         this.answer = { text: "…", isBad: false, countsRefusals: false };
-        const answer = await room.source.control(action, body);
+        const answer = await model.source.control(action, body);
         // A switch shows its effect by itself.
         const done =
             action === "coins" || action === "cheat" ? asSentence(told(answer.text ?? "…", answer.text_said)) : "";
@@ -82,12 +82,12 @@ export class ClassView {
             isBad: !answer.ok,
             countsRefusals: answer.ok && action === "cheat",
         };
-        return room.touch("class");
+        return model.touch("class");
     }
 
     /** What the lecturer's window shows of the class; null if there is none to control. */
     get report() {
-        const { class: own, source } = this.room;
+        const { class: own, source } = this.model;
         if (!own || !source.allowed) return null;
         const { text, isBad, countsRefusals } = this.answer;
         return {
@@ -108,7 +108,7 @@ export class ClassView {
     }
 
     draw() {
-        const { class: own, source } = this.room;
+        const { class: own, source } = this.model;
         byId("latecomers").hidden = !own;
         byId("class-notes").hidden = !own || !source.allowed;
         setText(byId("class-check"), own ? advice(own) : say("more.class.start"));

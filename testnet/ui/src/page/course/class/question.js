@@ -34,12 +34,12 @@ const MOST_LARGE = { headline: 32, reason: 90 };
 
 export class Question {
     /**
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {import("../../page.js").Source} source
      */
-    constructor(room, source) {
+    constructor(model, source) {
         this.root = byId("question");
-        this.votes = new Votes(room, source);
+        this.votes = new Votes(model, source);
         /**
          * "away": it is open, and the hall watches what happens. @type {"closed" | "asked" | "counted" | "away" |
          * "told"}

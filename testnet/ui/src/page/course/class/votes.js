@@ -17,11 +17,11 @@ export const letterOf = (index) => "ABCDEFGH"[index];
 
 export class Votes {
     /**
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {import("../../page.js").Source} source
      */
-    constructor(room, source) {
-        this.room = room;
+    constructor(model, source) {
+        this.model = model;
         this.source = source;
         /**
          * The last control. The next one waits for it, or a question could overtake the end of the one before. @type
@@ -32,18 +32,18 @@ export class Votes {
     }
 
     get canAsk() {
-        return Boolean(this.room.class) && this.source.allowed;
+        return Boolean(this.model.class) && this.source.allowed;
     }
 
     /** The votes for each answer. */
     get counts() {
-        return this.canAsk ? this.room.class.votes : [];
+        return this.canAsk ? this.model.class.votes : [];
     }
 
     /** How many have answered, and how many could. */
     get turnout() {
         const n = this.counts.reduce((sum, one) => sum + one, 0);
-        return { n, of: this.canAsk ? Math.max(n, this.room.class.awake) : 0 };
+        return { n, of: this.canAsk ? Math.max(n, this.model.class.awake) : 0 };
     }
 
     get hasVoters() {
@@ -99,7 +99,7 @@ export class Votes {
 
     /** A filled circle for each who has answered, and a dashed one for each of the others. */
     drawPeople(count) {
-        const names = count > 0 ? this.room.class.answered : [];
+        const names = count > 0 ? this.model.class.answered : [];
         const key = JSON.stringify([count, names]);
         if (key === this.drawn) return;
         this.drawn = key;

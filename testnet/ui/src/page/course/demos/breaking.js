@@ -34,12 +34,12 @@ function writeAmount(notches) {
 
 export class Breaking {
     /**
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {import("../../page.js").Source} source
      * @param {import("../class/question.js").Question} question
      */
-    constructor(room, source, question) {
-        this.room = room;
+    constructor(model, source, question) {
+        this.model = model;
         this.source = source;
         this.list = byId("links-of-chain");
         this.guess = new Guess(byId("break-guess"), question, "break");
@@ -79,7 +79,7 @@ export class Breaking {
         this.asked = "";
         const trunk = [...this.shown.places]
             .filter(([, place]) => place.lane === 0 && place.tone !== "lost")
-            .map(([hash]) => this.room.blocks.get(hash));
+            .map(([hash]) => this.model.blocks.get(hash));
         const newest = trunk
             .filter((block) => !block.private && block.height > 0)
             .sort((a, b) => b.height - a.height)
@@ -99,7 +99,7 @@ export class Breaking {
     }
 
     make(raw, block) {
-        const payment = this.room.payments.get(raw.payments?.[0]?.txid);
+        const payment = this.model.payments.get(raw.payments?.[0]?.txid);
         const draft = new Draft(raw, block.height, payment?.amount);
         const [from, to] = [person(payment?.from), person(payment?.to, say("payment.address"))];
         const what =
@@ -258,7 +258,8 @@ export class Breaking {
         // Nodes check signatures and rewards only when they follow a history.
         const forged = this.changed.map(withWorkAgain).find((fault) => fault !== say("break.mended"));
         if (forged) return { text: say("break.forged", { fault: forged }), isBad: true };
-        const ahead = Math.max(...[...this.room.nodes.values()].map((node) => node.height ?? 0)) - drafts.at(-1).height;
+        const ahead =
+            Math.max(...[...this.model.nodes.values()].map((node) => node.height ?? 0)) - drafts.at(-1).height;
         return { text: ahead > 0 ? say("break.longer", { ahead }) : say("break.first"), isBad: false };
     }
 

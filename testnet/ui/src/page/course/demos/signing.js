@@ -9,11 +9,11 @@ const GROUP = /.{1,4}/g;
 
 export class Signing {
     /**
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {import("../../page.js").Source} source
      */
-    constructor(room, source) {
-        this.room = room;
+    constructor(model, source) {
+        this.model = model;
         this.source = source;
         this.to = /** @type {HTMLSelectElement} */ (byId("signed-to"));
         this.amount = /** @type {HTMLInputElement} */ (byId("signed-amount"));
@@ -35,11 +35,11 @@ export class Signing {
     }
 
     get payer() {
-        return this.room.wallets[0]?.name;
+        return this.model.wallets[0]?.name;
     }
 
     get receiver() {
-        return this.room.wallets[1]?.name;
+        return this.model.wallets[1]?.name;
     }
 
     /** The payment as the form has it. */
@@ -53,7 +53,7 @@ export class Signing {
         const lacks = !receiver ? say("signature.nobody") : !source.allowed ? say("signature.watching") : "";
         setText(byId("signature-lacks"), lacks);
         byId("signature-lacks").hidden = lacks === "";
-        const names = this.room.wallets.slice(1).map((wallet) => wallet.name);
+        const names = this.model.wallets.slice(1).map((wallet) => wallet.name);
         if (this.people !== names.join()) {
             this.people = names.join();
             this.to.replaceChildren(...names.map((name) => html("option", { value: name }, person(name))));

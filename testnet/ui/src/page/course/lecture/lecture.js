@@ -58,13 +58,13 @@ export class Lecture {
      * @param {import("./plan.js").Step} step
      */
     missing({ kind, what }) {
-        const { card, room, views } = this.page;
-        if (kind === "scene" && !room.source.allowed) return say("lecture.only_watching");
+        const { card, model, views } = this.page;
+        if (kind === "scene" && !model.source.allowed) return say("lecture.only_watching");
         const isThere = {
             scene: () => card.scenes.some(({ id }) => id === what),
             view: () => views.has(what),
             lab: () => views.has("lab"),
-            world: () => Boolean(room.source.world),
+            world: () => Boolean(model.source.world),
         }[kind];
         if (!isThere || isThere()) return null;
         return kind === "world" ? say("lecture.only_link") : say("lecture.needs_playground");
@@ -94,7 +94,7 @@ export class Lecture {
         setText(byId("lecture-missing"), isLink ? say("lecture.take_home") : (problem ?? ""));
         setText(byId("lecture-link"), isLink ? `#${step.what}` : "");
         if (card.scene && (problem || step?.kind !== "scene")) card.end();
-        if (!card.scene) this.page.room.leaveEnding();
+        if (!card.scene) this.page.model.leaveEnding();
     }
 
     /** Does what a key or a button wants. Without a plan, there is only what the page shows. */

@@ -22,15 +22,15 @@ const sceneIn = (address) => /^#scene=([\w-]+)$/.exec(address)?.[1];
 
 export class Card {
     /**
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {Question} question
      * @param {(action: string) => boolean} can The controls that can be used.
      * @param {() => boolean} isStill Whether nothing moves on the stage.
      */
-    constructor(room, question, can, isStill) {
+    constructor(model, question, can, isStill) {
         this.isStill = isStill;
-        this.room = room;
-        this.source = room.source;
+        this.model = model;
+        this.source = model.source;
         this.question = question;
         this.box = byId("scene");
         /** The scene that plays. @type {import("./scenes.js").Scene | null} */
@@ -122,7 +122,7 @@ export class Card {
         if (this.play) this.question.close();
         this.play?.leave();
         this.play = null;
-        this.room.setScene(false);
+        this.model.setScene(false);
     }
 
     /**
@@ -134,9 +134,9 @@ export class Card {
     async start(id, how = "asking", terms = null) {
         const isJoined = how === "joining";
         this.leave();
-        if (!isJoined) this.left = this.room.attack?.started_ms;
+        if (!isJoined) this.left = this.model.attack?.started_ms;
         const scene = this.scenes.find((one) => one.id === id);
-        const play = new Play(this, this.room, this.source);
+        const play = new Play(this, this.model, this.source);
         play.asks = how === "asking";
         play.terms = terms;
         this.play = play;
@@ -147,10 +147,10 @@ export class Card {
             play.check();
             const isNoisy = scene.isAboutMoney && !isJoined && this.source.paysByChance?.();
             if (scene.world || isNoisy) await this.move(scene.world ?? { payments_a_minute: 0 }, play);
-            if (!isJoined) await repair(this.room, this.source);
+            if (!isJoined) await repair(this.model, this.source);
             play.check();
-            this.room.setScene(true, isJoined);
-            this.room.question = scene.title;
+            this.model.setScene(true, isJoined);
+            this.model.question = scene.title;
             await scene.play(play, isJoined);
         });
         if (play === this.play) this.finish(problem);
@@ -161,7 +161,7 @@ export class Card {
      * @param {string | null} problem
      */
     finish(problem) {
-        const { moments } = this.room;
+        const { moments } = this.model;
         const { ending, endedAt } = moments;
         // Without a question, the scene is done. The attack's last screen outlives it, and has buttons of its own.
         if (ending && !this.isAsking) {
@@ -212,7 +212,7 @@ export class Card {
      */
     resume(address) {
         const { left } = Question;
-        const { attack } = this.room;
+        const { attack } = this.model;
         const scene = this.scenes.find(({ id }) => id === (sceneIn(address) ?? left?.scene));
         const goesOn = this.source.allowed && attack && attack.phase !== "done" && scene?.needs.includes("go_on");
         if (goesOn) this.start(scene.id, "joining");
@@ -231,18 +231,18 @@ export class Card {
 
     /** Ends the scene, undoes its changes, and shows the choice of scenes. */
     async end() {
-        this.left = this.room.attack?.started_ms;
+        this.left = this.model.attack?.started_ms;
         // The scene may have ended in a hurry.
         if (this.play.times !== 1) this.source.pace?.(1);
 
-        const { room, source } = this;
+        const { model, source } = this;
         // The attack ends for all pages, also if this scene has only joined it.
-        const isAttacking = this.scene.needs.includes("go_on") && room.attack && room.attack.phase !== "done";
+        const isAttacking = this.scene.needs.includes("go_on") && model.attack && model.attack.phase !== "done";
         if (source.setScene && isAttacking) source.control("stop_attack", {}, true);
 
         this.menu();
         this.title.focus({ preventScroll: true });
-        if (!source.setScene) await repair(room, source);
+        if (!source.setScene) await repair(model, source);
     }
 
     /** Does what the scene waits for. Returns false if no scene plays, or if it is at its end. */
@@ -271,7 +271,7 @@ export class Card {
     }
 
     write() {
-        if (this.chart) this.charts[this.chart].draw(this.room[this.chart]);
+        if (this.chart) this.charts[this.chart].draw(this.model[this.chart]);
         setText(this.said, this.text());
     }
 
@@ -282,8 +282,8 @@ export class Card {
 
     /** @param {import("../class/question.js").Asked} asked */
     ask(asked) {
-        this.room.question = asked.question;
-        this.room.touch("question");
+        this.model.question = asked.question;
+        this.model.touch("question");
         this.question.ask({ ...asked, scene: this.scene.id }, "stage", () => this.proceed());
     }
 
@@ -292,8 +292,8 @@ export class Card {
      * @param {Omit<import("../class/question.js").Outcome, "right"> & { right: number | null }} outcome
      */
     answer(outcome) {
-        this.room.question = this.scene.title;
-        this.room.touch("question");
+        this.model.question = this.scene.title;
+        this.model.touch("question");
         if (!this.isAsking) return;
         const chart = this.chart && /** @type {Element} */ (this.charts[this.chart].drawing.cloneNode(true));
         if (outcome.right === null) this.question.close();
@@ -308,7 +308,7 @@ export class Card {
 
     /** Call this when something has changed. */
     draw() {
-        const { attack } = this.room;
+        const { attack } = this.model;
         // This attack was started in the details, or before the page was opened, and it waits. The user needs the
         // button that continues it.
         if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left)

@@ -23,17 +23,17 @@ export class Foot {
 
     /** What the next press does; null while it does nothing, and without a scene or a question. */
     get label() {
-        const { question, card, view, room } = this.page;
+        const { question, card, view, model } = this.page;
         if (question.isShown) return question.label;
-        return view === "stage" && room.source.allowed ? card.label : null;
+        return view === "stage" && model.source.allowed ? card.label : null;
     }
 
     draw() {
         const { label, go } = this;
-        const { question, card, view, room } = this.page;
+        const { question, card, view, model } = this.page;
         const isScene = view === "stage" && card.scene !== null;
         byId("foot").hidden = !isScene && !question.isShown;
-        byId("again").hidden = !isScene || !card.isOver || !room.source.allowed;
+        byId("again").hidden = !isScene || !card.isOver || !model.source.allowed;
         byId("close-scene").hidden = !byId("again").hidden;
         if (!go.hidden) this.hadFocus = document.activeElement === go;
         const appears = go.hidden && label !== null;

@@ -11,9 +11,9 @@ const QUIET = { people: 2, payments_a_minute: 0 };
 const isOne = (play) => play.picture.branches.length === 1;
 
 /** How hard the newest block was to find. */
-function difficulty({ room, picture }) {
-    const tip = room.blocks.get(picture.branches[0]?.tip);
-    const before = room.blocks.get(tip?.prev);
+function difficulty({ model, picture }) {
+    const tip = model.blocks.get(picture.branches[0]?.tip);
+    const before = model.blocks.get(tip?.prev);
     return tip?.work && before?.work ? Number(BigInt(`0x${tip.work}`) - BigInt(`0x${before.work}`)) : null;
 }
 
@@ -26,9 +26,9 @@ const upgrade = {
     needs: ["upgrade", "mine_wrong"],
     world: { ...QUIET, nodes: UPGRADE.nodes, spacing_seconds: 10, half_life_blocks: 0, old_rules: UPGRADE.old },
     play: async (play) => {
-        const { room } = play;
-        const is = (status) => room.newRules?.status === status;
-        const old = () => room.running.filter((node) => !node.has_new_rules);
+        const { model } = play;
+        const is = (status) => model.newRules?.status === status;
+        const old = () => model.running.filter((node) => !node.has_new_rules);
         const answers = [say("scene.upgrade.developers"), say("scene.upgrade.miners"), say("scene.upgrade.everybody")];
         await play.ask({
             story: say("scene.upgrade.begin", { n: UPGRADE.nodes - UPGRADE.old, all: UPGRADE.nodes }),
@@ -39,10 +39,10 @@ const upgrade = {
         play.pace(30);
         play.tell(() => say("scene.upgrade.signals"), "newRules");
         await play.until(
-            () => !is("defined") && room.newRules.statistics.elapsed >= room.newRules.statistics.period - 1,
+            () => !is("defined") && model.newRules.statistics.elapsed >= model.newRules.statistics.period - 1,
         );
         await play.hold(true);
-        const { count, threshold } = room.newRules.statistics;
+        const { count, threshold } = model.newRules.statistics;
         if (is("started") && count < threshold) {
             play.tell(say("scene.upgrade.few"), "newRules");
             await play.next(say("scene.upgrade.more"));
@@ -51,7 +51,7 @@ const upgrade = {
         }
         await play.hold(false);
         await play.until(() => is("locked_in") || is("active"));
-        play.tell(() => say("scene.upgrade.decided", { height: room.newRules.height }), "newRules");
+        play.tell(() => say("scene.upgrade.decided", { height: model.newRules.height }), "newRules");
         await play.until(() => is("active") && isOne(play));
         await play.calm();
         play.pace(1);
@@ -59,12 +59,12 @@ const upgrade = {
         play.tell(say("scene.upgrade.active"));
         await play.next(say("scene.upgrade.wrong"));
         const { hash } = await play.control("mine_wrong", { node: last.name });
-        await play.until(() => room.nodes.get(last.index).tip === hash);
+        await play.until(() => model.nodes.get(last.index).tip === hash);
         await play.arrival();
         play.tell(say("scene.upgrade.refused", { name: last.name }));
         await play.next(say("scene.mine"));
         await play.hold(false);
-        await play.until(() => isOne(play) && room.nodes.get(last.index).tip !== hash);
+        await play.until(() => isOne(play) && model.nodes.get(last.index).tip !== hash);
         await play.linger();
         await play.result(1, say("scene.upgrade.why", { name: last.name }));
     },
@@ -80,7 +80,7 @@ const retarget = {
     needs: ["share"],
     world: { ...QUIET, nodes: 8, spacing_seconds: 60, half_life_blocks: DOUBLE.half_life },
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         const answers = [say("scene.difficulty.twice"), say("scene.difficulty.same"), say("scene.difficulty.slower")];
         await play.ask({
             story: say("scene.difficulty.begin"),
@@ -89,11 +89,11 @@ const retarget = {
             go: say("scene.difficulty.go"),
         });
         const from = play.picture.height;
-        for (const { name } of room.nodes.values()) await play.control("share", { node: name, share: DOUBLE.share });
+        for (const { name } of model.nodes.values()) await play.control("share", { node: name, share: DOUBLE.share });
         play.pace(300);
         let first = null;
         const times = () => figure((difficulty(play) ?? 1) / (first ?? difficulty(play) ?? 1));
-        const took = (count) => seconds(mean(room.intervals.seconds.slice(-count)));
+        const took = (count) => seconds(mean(model.intervals.seconds.slice(-count)));
         play.tell(() => {
             const found = play.picture.height - from;
             if (found > 0) first ??= difficulty(play);
@@ -123,7 +123,7 @@ const gossip = {
     needs: ["mine"],
     world: { ...QUIET, nodes: GOSSIP.nodes, spacing_seconds: 3600, delay: { constant: { ms: GOSSIP.delay_ms } } },
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         const all = { n: GOSSIP.nodes, delay: seconds(GOSSIP.delay_ms / 1000) };
         const answers = [say("scene.gossip.ten"), say("scene.gossip.half"), say("scene.gossip.most")];
         await play.ask({
@@ -133,10 +133,10 @@ const gossip = {
             go: say("scene.gossip.go"),
         });
         play.pace(0.2);
-        const { hash } = await play.control("mine", { node: room.name(0) });
-        const times = () => (room.spread?.hash === hash ? room.spread.after_ms : []);
+        const { hash } = await play.control("mine", { node: model.name(0) });
+        const times = () => (model.spread?.hash === hash ? model.spread.after_ms : []);
         play.tell(() => say("scene.gossip.spreads", { n: times().length }), "spread");
-        await play.until(() => times().length >= room.running.length);
+        await play.until(() => times().length >= model.running.length);
         const soon = times().filter((ms) => ms <= GOSSIP.second_ms).length;
         const half = times()[Math.ceil(times().length / 2) - 1] / 1000;
         const right = soon < times().length / 4 ? 0 : soon < (3 * times().length) / 4 ? 1 : 2;
@@ -156,7 +156,7 @@ const selfish = {
     // With a constant difficulty, lost blocks are not made up for.
     world: { ...QUIET, nodes: 5, spacing_seconds: 60, half_life_blocks: 0 },
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         const share = percent(POOL.share);
         const answers = [say("scene.selfish.fewer", { share }), share, say("scene.selfish.more", { share })];
         await play.ask({
@@ -166,21 +166,21 @@ const selfish = {
             go: say("scene.selfish.go"),
         });
         await play.control("selfish", { share: POOL.share });
-        await play.until(() => room.selfish);
+        await play.until(() => model.selfish);
         play.pace(600);
-        const found = () => (room.selfish ? room.selfish.own_blocks + room.selfish.others_blocks : 0);
-        const part = () => room.selfish.own_blocks / found();
+        const found = () => (model.selfish ? model.selfish.own_blocks + model.selfish.others_blocks : 0);
+        const part = () => model.selfish.own_blocks / found();
         play.tell(() =>
             found() === 0
                 ? say("scene.selfish.first")
-                : say("scene.selfish.now", { own: room.selfish?.own_blocks, n: found(), share: percent(part()) }),
+                : say("scene.selfish.now", { own: model.selfish?.own_blocks, n: found(), share: percent(part()) }),
         );
-        await play.until(() => !room.selfish || found() >= POOL.blocks);
-        if (!room.selfish) return play.result(null, say("scene.selfish.stopped"));
+        await play.until(() => !model.selfish || found() >= POOL.blocks);
+        if (!model.selfish) return play.result(null, say("scene.selfish.stopped"));
         const right = part() > POOL.share + 0.01 ? 2 : part() < POOL.share - 0.01 ? 0 : 1;
         await play.result(
             right,
-            say("scene.selfish.why", { share: percent(part()), theory: percent(room.selfish.share_by_theory) }),
+            say("scene.selfish.why", { share: percent(part()), theory: percent(model.selfish.share_by_theory) }),
         );
         return play.control("stop_selfish");
     },
@@ -189,9 +189,9 @@ const selfish = {
 const SLOW = { miners: 12, spacing: 4, delay_ms: 1000, blocks: 50 };
 
 /** Blocks since a height: all, and those that no history contains. */
-function lost({ room, picture }, from) {
+function lost({ model, picture }, from) {
     const top = picture.height;
-    const all = [...room.blocks.values()].filter((block) => block.height > from && !block.private);
+    const all = [...model.blocks.values()].filter((block) => block.height > from && !block.private);
     // The newest may still get into the history.
     const settled = all.filter((block) => block.height < top - 2);
     return {
@@ -236,7 +236,7 @@ const latency = {
         delay: { constant: { ms: SLOW.delay_ms } },
     },
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         const answers = [say("scene.latency.none"), say("scene.latency.tenth"), say("scene.latency.third")];
         await play.ask({
             story: say("scene.latency.begin", { spacing: play.spacing }),
@@ -253,8 +253,8 @@ const latency = {
             return n === 0 ? say("scene.latency.first") : say("scene.latency.now", { n, gone });
         });
         await play.until(() => {
-            const { spread } = room;
-            if (spread?.after_ms.length === room.nodes.size)
+            const { spread } = model;
+            if (spread?.after_ms.length === model.nodes.size)
                 waits.set(spread.hash, mean(spread.after_ms.slice(1)) / 1000);
             return lost(play, from).n >= SLOW.blocks;
         });
@@ -269,8 +269,8 @@ const latency = {
     },
 };
 
-const merchant = (room) =>
-    room.wallets.find((wallet) => wallet.name !== "miner" && wallet !== room.wallets[0]) ?? room.wallets[0];
+const merchant = (model) =>
+    model.wallets.find((wallet) => wallet.name !== "miner" && wallet !== model.wallets[0]) ?? model.wallets[0];
 
 /** @type {import("./scenes.js").Scene} */
 const eclipse = {
@@ -279,8 +279,8 @@ const eclipse = {
     needs: ["eclipse", "end_eclipse"],
     world: { ...QUIET, nodes: 10, spacing_seconds: 60 },
     play: async (play) => {
-        const { room } = play;
-        const who = person(merchant(room).name);
+        const { model } = play;
+        const who = person(merchant(model).name);
         const answers = [say("scene.eclipse.yes"), say("scene.eclipse.later"), say("scene.eclipse.no")];
         await play.ask({
             story: say("scene.eclipse.begin", { who }),
@@ -288,25 +288,25 @@ const eclipse = {
             answers,
             go: say("scene.eclipse.go", { who }),
         });
-        await play.control("eclipse", { node: room.name(merchant(room).node) });
-        await play.until(() => room.eclipse);
+        await play.control("eclipse", { node: model.name(merchant(model).node) });
+        await play.until(() => model.eclipse);
         play.pace(60);
         play.tell(() =>
             say("scene.eclipse.now", {
                 who,
-                n: room.eclipse?.confirmations ?? 0,
-                others: room.eclipse?.honest_blocks ?? 0,
+                n: model.eclipse?.confirmations ?? 0,
+                others: model.eclipse?.honest_blocks ?? 0,
             }),
         );
-        await play.until(() => !room.eclipse || room.eclipse.confirmations >= 2);
+        await play.until(() => !model.eclipse || model.eclipse.confirmations >= 2);
         play.pace(1);
         play.tell(say("scene.eclipse.ships", { who }));
         await play.next(say("scene.eclipse.connect"));
-        const isLonger = room.eclipse && room.eclipse.victim_blocks > room.eclipse.honest_blocks;
-        if (room.eclipse) await play.control("end_eclipse");
+        const isLonger = model.eclipse && model.eclipse.victim_blocks > model.eclipse.honest_blocks;
+        if (model.eclipse) await play.control("end_eclipse");
         play.pace(10);
         play.tell(say("scene.eclipse.meets", { who }));
-        await play.until(() => !room.eclipse && play.picture.branches.length === 1);
+        await play.until(() => !model.eclipse && play.picture.branches.length === 1);
         await play.linger();
         await play.result(
             isLonger ? 0 : 2,

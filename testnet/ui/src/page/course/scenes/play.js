@@ -10,12 +10,12 @@ const OVER = new Error("the scene is over");
 export class Play {
     /**
      * @param {import("./card.js").Card} card
-     * @param {import("../../state/state.js").Room} room
+     * @param {import("../../state/state.js").ViewModel} model
      * @param {import("../../page.js").Source} source
      */
-    constructor(card, room, source) {
+    constructor(card, model, source) {
         this.card = card;
-        this.room = room;
+        this.model = model;
         this.source = source;
         this.isOver = false;
         /** Whether the audience gets the scene's question. */
@@ -33,12 +33,12 @@ export class Play {
 
     /** The histories, as they are now. */
     get picture() {
-        return this.room.picture;
+        return this.model.picture;
     }
 
     /** The expected time between blocks, as text. */
     get spacing() {
-        return seconds(this.room.intervals.expected_seconds);
+        return seconds(this.model.intervals.expected_seconds);
     }
 
     /**
@@ -156,9 +156,9 @@ export class Play {
         const isEqual = () => this.picture.branches[0].work === this.picture.branches[1]?.work;
         await this.until(() => this.picture.branches.length <= 1 || isEqual());
         while (this.picture.branches.length > 1) {
-            const node = this.room.tellers.find((one) => one.tip === this.picture.branches[0].tip);
-            const mined = await this.control("mine", { node: node?.name ?? this.room.name(0) });
-            await this.until(() => this.room.blocks.has(mined.hash));
+            const node = this.model.tellers.find((one) => one.tip === this.picture.branches[0].tip);
+            const mined = await this.control("mine", { node: node?.name ?? this.model.name(0) });
+            await this.until(() => this.model.blocks.has(mined.hash));
             // Until the picture has the new block, it still shows the old tie.
             const isDrawn = () => this.picture.branches.some(({ blocks }) => blocks.has(mined.hash));
             await this.until(() => this.picture.branches.length === 1 || (isDrawn() && isEqual()));
@@ -167,17 +167,17 @@ export class Play {
 
     /** A payment from the first person to the second one, through the payer's own node. */
     async pay() {
-        const [from, to] = this.room.wallets;
-        const node = this.room.nodes.get(from.node)?.name;
+        const [from, to] = this.model.wallets;
+        const node = this.model.nodes.get(from.node)?.name;
         const { txid } = await this.control("pay", {
             from: from.name,
             to: to.name,
             amount: "2.5",
             ...(node ? { node } : {}),
         });
-        this.room.keep(txid);
-        this.room.touch("payments");
-        await this.until(() => this.room.payments.has(txid));
+        this.model.keep(txid);
+        this.model.touch("payments");
+        await this.until(() => this.model.payments.has(txid));
         return txid;
     }
 
@@ -208,11 +208,11 @@ export class Play {
 }
 
 /** Stops attackers, heals all links, and lets all miners work. */
-export async function repair(room, source) {
+export async function repair(model, source) {
     const control = (action, body = {}) => source.control(action, body, true);
-    if (room.selfish) await control("stop_selfish");
-    if (room.eclipse) await control("end_eclipse");
-    if (room.attack && room.attack.phase !== "done") await control("stop_attack");
-    if ([...room.links.values()].some((link) => link.state === "cut")) await control("heal");
-    if (room.speed !== 1) await control("speed", { factor: 1 });
+    if (model.selfish) await control("stop_selfish");
+    if (model.eclipse) await control("end_eclipse");
+    if (model.attack && model.attack.phase !== "done") await control("stop_attack");
+    if ([...model.links.values()].some((link) => link.state === "cut")) await control("heal");
+    if (model.speed !== 1) await control("speed", { factor: 1 });
 }

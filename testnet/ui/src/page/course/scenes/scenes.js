@@ -23,33 +23,33 @@ import { percent, say } from "../../common/words.js";
  * The first half of the running nodes. Neighbours have neighbouring numbers, so each half stays connected. Except on a
  * map, it is the left half of the picture.
  */
-export function leftHalf(room) {
-    const running = inOrder(room.running);
+export function leftHalf(model) {
+    const running = inOrder(model.running);
     return running.slice(0, Math.floor(running.length / 2)).map((node) => node.name);
 }
 
 /** These nodes' share of the hash rate. */
-function shareOf(room, indices) {
+function shareOf(model, indices) {
     const rate = (list) => list.reduce((sum, node) => sum + (node.limit ?? 0), 0);
-    const all = rate(room.running);
-    return all > 0 ? rate(indices.map((index) => room.nodes.get(index))) / all : 0;
+    const all = rate(model.running);
+    return all > 0 ? rate(indices.map((index) => model.nodes.get(index))) / all : 0;
 }
 
-const placeOf = ({ room, picture }, txid) => whereIs(room.payments.get(txid), room, picture);
+const placeOf = ({ model, picture }, txid) => whereIs(model.payments.get(txid), model, picture);
 const isOne = (play) => play.picture.branches.length === 1;
 const isUneven = ({ picture: { branches } }) => branches.length === 2 && branches[0].work !== branches[1].work;
 
 /** In all scenes the first person pays the second one. */
-const couple = (room) => room.wallets.slice(0, 2).map(({ name }) => name);
+const couple = (model) => model.wallets.slice(0, 2).map(({ name }) => name);
 
 /** The histories that compete now, for a sketch. Call `ending` when one of them has won. */
 function rivals(play, txid = null) {
-    const { room, picture } = play;
+    const { model, picture } = play;
     const base = picture.branches[0].height - picture.branches[0].length;
     const place = txid && placeOf(play, txid);
     const lanes = picture.branches.map(({ tip, tone, length, nodes }) => {
         const people = txid
-            ? room.wallets
+            ? model.wallets
                   .slice(0, 2)
                   .filter(({ node }) => nodes.includes(node))
                   .map(({ name }) => name)
@@ -82,7 +82,7 @@ const payment = {
     needs: ["pay", "speed"],
     isAboutMoney: true,
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         await play.calm();
         const answers = [say("scene.payment.once"), say("scene.payment.block"), say("scene.payment.agrees")];
         await play.ask({
@@ -90,11 +90,11 @@ const payment = {
             question: say("scene.payment.ask"),
             answers,
             go: say("scene.payment.go"),
-            figure: paymentSketch(couple(room)),
+            figure: paymentSketch(couple(model)),
         });
         play.tell(say("scene.payment.spreads"));
         const txid = await play.pay();
-        await play.until(() => room.payments.get(txid).nodes.length >= room.tellers.length);
+        await play.until(() => model.payments.get(txid).nodes.length >= model.tellers.length);
         await play.arrival();
         play.tell(say("scene.payment.waits"));
         await play.next(say("scene.mine"));
@@ -105,7 +105,7 @@ const payment = {
         await play.linger();
         await play.result(1, say("scene.payment.why", { height }), {
             figure: historiesSketch(height - 1, [
-                { tone: "good", length: 1, coin: height, people: couple(room).slice(1) },
+                { tone: "good", length: 1, coin: height, people: couple(model).slice(1) },
             ]),
         });
     },
@@ -116,16 +116,16 @@ const payment = {
  * which the audience does not see.
  */
 async function findTwoAtOnce(play) {
-    const { room } = play;
-    const side = leftHalf(room);
-    const other = room.tellers.find((node) => !side.includes(node.name));
-    room.hidesCuts = true;
+    const { model } = play;
+    const side = leftHalf(model);
+    const other = model.tellers.find((node) => !side.includes(node.name));
+    model.hidesCuts = true;
     await play.control("partition", { side });
     await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
     const isDivided = ({ branches }) =>
-        branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === room.running.length;
+        branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === model.running.length;
     await play.control("heal");
-    await play.until(() => isDivided(play.picture) && [...room.links.values()].every((link) => link.state !== "cut"));
+    await play.until(() => isDivided(play.picture) && [...model.links.values()].every((link) => link.state !== "cut"));
     await play.arrival();
 }
 
@@ -135,21 +135,21 @@ const fork = {
     title: say("scene.fork"),
     needs: ["speed", "partition", "mine", "heal"],
     play: async (play) => {
-        const { room } = play;
+        const { model } = play;
         await play.calm();
         play.tell(say("scene.fork.begin", { height: play.picture.branches[0].height + 1 }));
         await play.next(say("scene.fork.go"));
         await findTwoAtOnce(play);
         const sides = play.picture.branches.map(({ tone, nodes }) => ({
             colour: COLOUR[tone],
-            share: percent(shareOf(room, nodes)),
+            share: percent(shareOf(model, nodes)),
         }));
         const { figure, ending } = rivals(play);
         play.tell(say("scene.fork.both"));
         await play.next(say("question.ask"));
         // By now the nodes have called each other again.
-        room.hidesCuts = false;
-        room.touch("links");
+        model.hidesCuts = false;
+        model.touch("links");
         const answers = [...sides.map(({ colour }) => person(colour)), say("scene.both")];
         await play.ask({
             story: say("scene.fork.both"),
@@ -169,7 +169,7 @@ const fork = {
 
 /** Each half writes a history, until only one has the payment and one has more work. Returns the payment. */
 async function payInOneHalf(play) {
-    await play.control("partition", { side: leftHalf(play.room) });
+    await play.control("partition", { side: leftHalf(play.model) });
     play.tell(say("scene.split.pays"));
     const txid = await play.pay();
     await play.hold(false);
@@ -190,8 +190,8 @@ const split = {
         play.tell(say("scene.split.begin"));
         await play.next(say("scene.split.go"));
         const txid = await payInOneHalf(play);
-        const home = play.room.wallets[0].node;
-        const share = shareOf(play.room, play.picture.groups.find((group) => group.includes(home)) ?? []);
+        const home = play.model.wallets[0].node;
+        const share = shareOf(play.model, play.picture.groups.find((group) => group.includes(home)) ?? []);
         await play.next(say("question.ask"));
         const { figure, ending } = rivals(play, txid);
         const answers = [say("scene.split.alice"), say("scene.split.bob")];
@@ -260,15 +260,15 @@ function raceSketch({ verdict, fork_height: base, payment_height: paidAt }) {
 
 /** Waits for the lecturer, and lets the next phase of the attack begin. */
 async function beginPhase(play, phase) {
-    const { room } = play;
+    const { model } = play;
     // Somebody else may go on, in another window.
-    const isOver = () => room.attack?.waits_for !== phase;
+    const isOver = () => model.attack?.waits_for !== phase;
     const ask = (text, button) => {
         play.tell(text);
         return play.next(button, isOver);
     };
     // A block that was on its way may still arrive, so the texts follow the attack.
-    const now = () => room.attack ?? {};
+    const now = () => model.attack ?? {};
     if (phase === "paying") await ask(say("scene.attack.paying"), say("scene.attack.paying.go"));
     if (phase === "shipped")
         await ask(() => say("scene.attack.ship", { n: now().confirmations_seen }), say("scene.attack.ship.go"));
@@ -276,8 +276,8 @@ async function beginPhase(play, phase) {
         const counts = () => say("scene.attack.publish", { n: now().attacker_blocks, others: now().honest_blocks });
         await ask(counts, say("scene.attack.publish.go"));
         // The nodes would decide within milliseconds, so they hear of her blocks only after a pause.
-        room.published = room.attack?.started_ms ?? null;
-        room.touch("attack");
+        model.published = model.attack?.started_ms ?? null;
+        model.touch("attack");
         await ask(say("scene.attack.valid"), say("break.ask"));
     }
     if (!isOver()) await play.control("go_on");
@@ -292,7 +292,7 @@ const attackWith = (terms) => ({
     needs: ["attack", "go_on"],
     isAboutMoney: true,
     play: async (play, isJoined) => {
-        const { room } = play;
+        const { model } = play;
         const { share, confirmations } = play.terms ?? terms;
         if (!isJoined) {
             const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
@@ -304,37 +304,37 @@ const attackWith = (terms) => ({
                 go: say("scene.attack.start"),
                 figure: paymentSketch([THIEF, MERCHANT], true),
             });
-            const before = room.attack?.started_ms;
+            const before = model.attack?.started_ms;
             await play.control("attack", { share, confirmations, steps: true });
             play.tell(say("scene.attack.copies"));
-            await play.until(() => room.attack && room.attack.started_ms !== before);
+            await play.until(() => model.attack && model.attack.started_ms !== before);
         }
-        while (room.attack && room.attack.phase !== "done") {
-            const step = room.attack.waits_for;
+        while (model.attack && model.attack.phase !== "done") {
+            const step = model.attack.waits_for;
             play.pace(1);
             if (step) await beginPhase(play, step);
             // The more confirmations, the longer the race.
             play.pace(Math.max(1, confirmations));
             play.tell(() => {
-                const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = room.attack ?? {};
+                const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = model.attack ?? {};
                 if (phase === "preparing")
                     return allowed === "paying" ? say("scene.attack.pays") : say("scene.attack.copies");
                 return say("scene.attack.race", { others, hers });
             });
             await play.until(
                 () =>
-                    !room.attack ||
-                    room.attack.phase === "done" ||
-                    (room.attack.waits_for && room.attack.waits_for !== step),
+                    !model.attack ||
+                    model.attack.phase === "done" ||
+                    (model.attack.waits_for && model.attack.waits_for !== step),
             );
         }
-        const verdict = room.attack?.verdict;
+        const verdict = model.attack?.verdict;
         if (!verdict) return play.result(null, say("scene.attack.stopped"));
         const what = verdict.double_spent
             ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth })
             : say("scene.attack.lost");
         const theory = verdict.probability_by_theory;
-        const figure = raceSketch(room.attack);
+        const figure = raceSketch(model.attack);
         if (!play.card.isAsking) return play.result(null, what);
         await play.linger();
         const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
@@ -359,7 +359,7 @@ const luck = {
     title: say("scene.luck"),
     needs: [],
     play: async (play) => {
-        const { room, spacing } = play;
+        const { model, spacing } = play;
         const answers = [say("scene.luck.now"), say("scene.luck.always"), say("scene.luck.twice")];
         const figure = waitingSketch(play.picture.height, spacing);
         await play.ask({
@@ -370,9 +370,9 @@ const luck = {
             figure,
         });
         play.pace(60);
-        play.tell(() => say("scene.luck.collects", { n: room.intervals.seconds.length }), "intervals");
-        await play.until(() => room.intervals.seconds.length >= (room.source.pace ? LUCKY : 1));
-        const { expected_seconds: expected, seconds: all } = room.intervals;
+        play.tell(() => say("scene.luck.collects", { n: model.intervals.seconds.length }), "intervals");
+        await play.until(() => model.intervals.seconds.length >= (model.source.pace ? LUCKY : 1));
+        const { expected_seconds: expected, seconds: all } = model.intervals;
         const long = all.filter((value) => value > expected).map((value) => value - expected);
         const bars =
             long.length > 0

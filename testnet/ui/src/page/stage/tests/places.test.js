@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { room, state } from "../../state/tests/room.js";
+import { modelOf, state } from "../../state/tests/fixtures.js";
 
 const { fromLeft, layout } = await import("../places.js");
 const SPACES = [
@@ -45,9 +45,9 @@ test("the first half of a crowd is on the left", () => {
 });
 
 test("a world is drawn from west to east", async () => {
-    const known = await room(state({ nodes: 60 }));
-    for (const node of known.room.nodes.values()) node.region = REGIONS[node.index % 3];
-    const drawn = fromLeft(known.room);
+    const known = await modelOf(state({ nodes: 60 }));
+    for (const node of known.model.nodes.values()) node.region = REGIONS[node.index % 3];
+    const drawn = fromLeft(known.model);
     assert.deepEqual(
         [drawn[0], drawn[30], drawn[59]].map((node) => node.region),
         REGIONS,
@@ -66,8 +66,8 @@ test("the name of a narrow part fits", () => {
 });
 
 test("a few nodes are circles in their order", async () => {
-    const known = await room(state({ nodes: 30 }));
-    const { isCrowd, places } = layout(fromLeft(known.room), SPACES[0]);
+    const known = await modelOf(state({ nodes: 30 }));
+    const { isCrowd, places } = layout(fromLeft(known.model), SPACES[0]);
     assert.equal(isCrowd, false);
     assert.deepEqual(
         [...places.keys()],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import "./room.js";
+import "./fixtures.js";
 
 const { rowOf } = await import("../lanes.js");
 

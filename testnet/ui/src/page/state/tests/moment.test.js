@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { START, block, orders, room, state, tip } from "./room.js";
+import { START, block, orders, modelOf, state, tip } from "./fixtures.js";
 
 const { summaryOf } = await import("../../stage/ending.js");
 const { whereIs } = await import("../money.js");
@@ -42,7 +42,7 @@ const found = (one) => [{ type: "block", block: one }, tip(0, one), tip(1, one)]
 /** Two nodes are at block a3, and Bob has his coin. `draw` applies events and returns the next picture. */
 async function race(phase) {
     const wallets = bob("a3", [{ value: PRICE, count: 1, state: "unspent" }]);
-    const { room: known } = await room(
+    const { model: known } = await modelOf(
         state({ nodes: 2, height: 3, wallets, payments: [PAYMENT], attack: record(phase) }),
     );
     const draw = (...events) => {
@@ -172,7 +172,7 @@ test("the last screen says how the race ended", async () => {
 });
 
 test("a payment waits until its block is drawn", async () => {
-    const { room: known } = await room(state({ nodes: 2, height: 1 }));
+    const { model: known } = await modelOf(state({ nodes: 2, height: 1 }));
     const said = (...events) => {
         for (const event of events) known.apply(event);
         known.look();
@@ -189,7 +189,7 @@ test("a payment waits until its block is drawn", async () => {
 
 test("the network's state names the drawn tip", async () => {
     const condition = [{ said: { key: "condition.in-sync", values: { count: 2, height: 3 } } }];
-    const { room: known } = await room(state({ nodes: 2, height: 3, condition }));
+    const { model: known } = await modelOf(state({ nodes: 2, height: 3, condition }));
     known.dirty.clear();
 
     for (const event of found(block(4))) known.apply(event);
@@ -209,7 +209,7 @@ test("the version that confirms stands for a payment", async () => {
     ]) {
         const fate = ({ txid }) => (txid === winner ? {} : { blocks: [], height: null, gone: "conflict" });
         const payments = versions.map((version) => ({ ...PAYMENT, ...version, ...fate(version) }));
-        const { room: known } = await room(state({ height: 2, payments }));
+        const { model: known } = await modelOf(state({ height: 2, payments }));
         known.look();
 
         const picture = show(known);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { START, block, orders, room, state, tip } from "./room.js";
+import { START, block, orders, modelOf, state, tip } from "./fixtures.js";
 
 const { whereIs } = await import("../money.js");
 const { show } = await import("../show.js");
@@ -12,7 +12,7 @@ const { show } = await import("../show.js");
 /** Nodes 1 and 2 follow block a1, and nodes 3 and 4 block b1. The audience has seen this. */
 async function tie() {
     performance.now = () => 0;
-    const { room: known } = await room(state({ height: 1 }));
+    const { model: known } = await modelOf(state({ height: 1 }));
     const rival = block(1, "b", "a");
     for (const event of [{ type: "block", block: rival }, tip(2, rival), tip(3, rival)]) known.apply(event);
     known.look();

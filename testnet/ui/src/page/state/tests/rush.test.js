@@ -23,8 +23,8 @@ test("a person's payment is drawn however far back it waits", () => {
 });
 
 test("only a payment that misses the next block has others ahead", () => {
-    const room = { crowd: { queue: { blocks: BLOCKS } } };
-    const ahead = ["tx80", "tx70", "tx1", "unknown"].map((txid) => paymentsAhead(room, txid));
+    const model = { crowd: { queue: { blocks: BLOCKS } } };
+    const ahead = ["tx80", "tx70", "tx1", "unknown"].map((txid) => paymentsAhead(model, txid));
     assert.deepEqual(ahead, [0, 2, 7, 0]);
     assert.equal(paymentsAhead({ crowd: null }, "tx1"), 0);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { START, block, room, state } from "./room.js";
+import { START, block, modelOf, state } from "./fixtures.js";
 
 const { show } = await import("../show.js");
 
@@ -24,7 +24,7 @@ const attack = (phase, more = {}) => ({
 
 /** A page whose clocks the test sets. */
 async function page(first = state({ height: 1, wallets: WALLETS })) {
-    const { room: known, source } = await room(first);
+    const { model: known, source } = await modelOf(first);
     let now = 1000;
     performance.now = () => now;
     known.look();
@@ -259,7 +259,7 @@ test("the details give every branch a lane, and the most work the first one", as
     ];
     const first = state({ height: 0 });
     const nodes = first.nodes.map((node, index) => ({ ...node, tip: ["a2", "a1", "b1", "g"][index] }));
-    const { room: known } = await room({ ...first, blocks, nodes });
+    const { model: known } = await modelOf({ ...first, blocks, nodes });
     known.look();
     const { main, lanes, letters } = sort(known, null);
     assert.equal(main, "b1");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { START, block, room, state } from "./room.js";
+import { START, block, modelOf, state } from "./fixtures.js";
 
 test("an earlier state is a jump", async () => {
-    const { room: known } = await room(state({ height: 5, time_ms: START + 60_000 }));
+    const { model: known } = await modelOf(state({ height: 5, time_ms: START + 60_000 }));
     assert.equal(known.isElsewhere(state({ time_ms: START + 61_000 })), false);
     assert.equal(known.isElsewhere(state({ time_ms: START + 59_000 })), true);
     const other = state({ time_ms: START + 61_000 });
@@ -13,13 +13,13 @@ test("an earlier state is a jump", async () => {
 });
 
 test("events tell how late it is", async () => {
-    const { room: known } = await room();
+    const { model: known } = await modelOf();
     known.apply({ type: "block", block: block(9) });
     assert.equal(known.isElsewhere(state({ time_ms: START + 8000 })), true);
 });
 
 test("news from the future are forgotten", async () => {
-    const { room: known, source } = await room();
+    const { model: known, source } = await modelOf();
     known.tell("early");
     source.ms += 5000;
     known.tell("late");
@@ -33,7 +33,7 @@ test("news from the future are forgotten", async () => {
 });
 
 test("a network of hundreds has one history", async () => {
-    const { room: known } = await room(state({ nodes: 500, height: 20 }));
+    const { model: known } = await modelOf(state({ nodes: 500, height: 20 }));
     known.apply({ type: "block", block: block(21) });
     for (let node = 0; node < 200; node += 1)
         known.apply({ type: "tip", node, hash: "a21", height: 21, reorg_depth: 0 });
@@ -50,7 +50,7 @@ test("a network of hundreds has one history", async () => {
 });
 
 test("payments of a scene outlive others", async () => {
-    const { room: known } = await room();
+    const { model: known } = await modelOf();
     known.keep("p0");
     for (let number = 0; number < 100; number += 1)
         known.apply({ type: "payment", payment: { txid: `p${number}`, seen_ms: START + number } });
@@ -61,7 +61,7 @@ test("payments of a scene outlive others", async () => {
 });
 
 test("blocks from before the start are no intervals", async () => {
-    const { room: known, source } = await room(state({ height: 9, time_ms: START + 10_000 }));
+    const { model: known, source } = await modelOf(state({ height: 9, time_ms: START + 10_000 }));
     const ten = { expected_seconds: 1, seconds: [1, 1, 1, 1, 1, 1, 1, 1, 1] };
     known.apply({ type: "intervals", ...ten });
     assert.equal(known.intervals.seconds.length, 9, "real nodes took their time for them");

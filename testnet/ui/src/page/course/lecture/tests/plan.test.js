@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { readFileSync, readdirSync } from "node:fs";
 import test from "node:test";
 
-import "../../../state/tests/room.js";
+import "../../../state/tests/fixtures.js";
 
 const { LANGUAGES, say } = await import("../../../common/words.js");
 const { addressOfStep, decodePlan, readNotes, readPlan } = await import("../plan.js");

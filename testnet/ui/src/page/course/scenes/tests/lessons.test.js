@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import "../../../state/tests/room.js";
+import "../../../state/tests/fixtures.js";
 
 const { lostByTheory } = await import("../lessons.js");
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
-import { block, room as roomOf, state } from "../../../state/tests/room.js";
+import { block, modelOf, state } from "../../../state/tests/fixtures.js";
 
 const { Play } = await import("../play.js");
 const { scenesFor } = await import("../scenes.js");
@@ -10,12 +10,12 @@ test("an attack may go on in another window", async () => {
     const sent = [];
     const source = /** @type {any} */ ({ control: async (action) => sent.push(action) });
     const card = /** @type {any} */ ({ tell() {}, answer() {}, offer() {} });
-    const room = /** @type {any} */ ({ attack: { phase: "shipped", waits_for: "shipped" } });
-    const play = new Play(card, room, source);
+    const model = /** @type {any} */ ({ attack: { phase: "shipped", waits_for: "shipped" } });
+    const play = new Play(card, model, source);
     const end = scenesFor(source, () => true)
         .find(({ id }) => id === "attack")
         .play(play, true);
-    room.attack = { phase: "done", waits_for: null };
+    model.attack = { phase: "done", waits_for: null };
     play.look();
     await end;
     assert.deepEqual(sent, []);
@@ -29,16 +29,16 @@ async function blocksToCalm(blocks, tips) {
     const told = state({ height: 5 });
     told.blocks.push(...blocks);
     for (const [index, node] of told.nodes.entries()) node.tip = tips[index];
-    const { room } = await roomOf(told);
+    const { model } = await modelOf(told);
     let mined = 0;
     const source = /** @type {any} */ ({
         control: async (action) => ({ ok: true, hash: action === "mine" ? `a${6 + ++mined}` : null }),
     });
-    const play = new Play(/** @type {any} */ ({ offer() {} }), room, source);
+    const play = new Play(/** @type {any} */ ({ offer() {} }), model, source);
     const take = async (...events) => {
-        for (const event of events) room.apply(event);
-        room.look();
-        room.dirty.clear();
+        for (const event of events) model.apply(event);
+        model.look();
+        model.dirty.clear();
         play.look();
         await settled();
     };

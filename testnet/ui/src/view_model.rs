@@ -69,7 +69,7 @@ pub struct Report {
     pub tip: BlockHash,
     pub mempool: u64,
     pub peers: u32,
-    /// The peers that it dialled, by the addresses that the room knows.
+    /// The peers that it dialled, by the addresses that the model knows.
     pub dialled: Vec<SocketAddr>,
     /// The maximum hash rate of its miner, if it has one: 0 while the miner is paused, the measured rate if there is no
     /// maximum.
@@ -84,7 +84,7 @@ pub struct Report {
 /// What a node must be asked for after an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ask {
-    /// This block, if the room [wants](Room::wants) it.
+    /// This block, if the model [wants](ViewModel::wants) it.
     Block(BlockHash, Height),
     /// A [`Report`].
     State,
@@ -93,7 +93,7 @@ pub enum Ask {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Room {
+pub struct ViewModel {
     setup: Setup,
     /// Nodes of the network. Behind them are the phones of a class.
     own_nodes: usize,
@@ -118,7 +118,7 @@ pub struct Room {
     asked: BTreeMap<BlockHash, u64>,
     changes: Changes,
     shares_told_ms: u64,
-    /// When the room saw its first block.
+    /// When the model saw its first block.
     opened_ms: u64,
     speed: f64,
     /// Since when the miners have had this speed, and for how long they had rested before. Half a minute at half speed
@@ -154,14 +154,14 @@ struct Changes {
     all: bool,
 }
 
-impl Room {
-    pub fn new(setup: Setup) -> Room {
+impl ViewModel {
+    pub fn new(setup: Setup) -> ViewModel {
         let node = |(index, name): (usize, &String)| NodeView { index, name: name.clone(), ..NodeView::default() };
         let mut owners = Owners::default();
         for wallet in &setup.wallets {
             owners.learn(&wallet.address, &wallet.name);
         }
-        Room {
+        ViewModel {
             nodes: setup.names.iter().enumerate().map(node).collect(),
             own_nodes: setup.names.len(),
             listens: vec![None; setup.names.len()],
@@ -171,7 +171,7 @@ impl Room {
             owners,
             speed: 1.0,
             money_moved: true,
-            ..Room::default()
+            ..ViewModel::default()
         }
     }
 
@@ -298,7 +298,7 @@ impl Room {
         self.gossip.reported(kind, id, sender, to, now_ms);
     }
 
-    /// The chain work up to a block, if the room has that block.
+    /// The chain work up to a block, if the model has that block.
     pub fn work_at(&self, hash: &BlockHash) -> Option<Work> {
         self.tree.get(hash)?.view.work
     }
@@ -374,7 +374,7 @@ impl Room {
         self.tell(Event::Notice { text: text.to_owned(), text_said: None });
     }
 
-    /// As [`Room::notice`], but pages show it in the reader's language.
+    /// As [`ViewModel::notice`], but pages show it in the reader's language.
     pub fn say(&mut self, said: LocalizedMessage) {
         self.tell(Event::Notice { text: said.to_string(), text_said: Some(said) });
     }
@@ -625,7 +625,7 @@ impl Connections {
     }
 }
 
-impl Room {
+impl ViewModel {
     pub fn cut(&mut self, link: Link, cut: bool) {
         let Some(index) = self.connections.find(link) else {
             return;
@@ -637,7 +637,7 @@ impl Room {
         }
     }
 
-    /// Call this when a connection opens or closes, unless the [reports](Room::report) of the nodes tell it.
+    /// Call this when a connection opens or closes, unless the [reports](ViewModel::report) of the nodes tell it.
     pub fn linked(&mut self, link: Link, connected: bool) {
         if let Some(index) = self.connections.find(link) {
             self.connect(index, connected);

@@ -10,7 +10,7 @@ use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 
-use super::Room;
+use super::ViewModel;
 use super::tree::Tree;
 use crate::model::{PaymentView, PulseKind};
 
@@ -31,7 +31,7 @@ pub(super) struct Payments {
     asked: BTreeSet<Txid>,
     asked_ms: u64,
     kept: VecDeque<Txid>,
-    /// Those that nodes accepted since the room was opened, without payments of chance.
+    /// Those that nodes accepted since the model was created, without payments of chance.
     wanted: BTreeSet<Txid>,
     contents: BTreeMap<Txid, Content>,
 }
@@ -104,7 +104,7 @@ impl Payments {
         }
     }
 
-    /// Whether somebody made this payment, and not chance, since the room was opened.
+    /// Whether somebody made this payment, and not chance, since the model was created.
     pub(super) fn is_wanted(&self, txid: &Txid) -> bool {
         self.wanted.contains(txid)
     }
@@ -147,7 +147,7 @@ fn has_stranger(payment: &&PaymentView) -> bool {
     payment.from.is_none() || payment.to.is_none()
 }
 
-impl Room {
+impl ViewModel {
     pub fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, now_ms: u64) {
         let seen_ms = self.gossip.arrived(PulseKind::Payment, &txid.to_string(), node, now_ms);
         let is_new = self.payments.find(&txid).is_none();
@@ -194,7 +194,7 @@ impl Room {
         Some(txid)
     }
 
-    /// Learns who owns the addresses of a payment. Call it before [`Room::decoded`].
+    /// Learns who owns the addresses of a payment. Call it before [`ViewModel::decoded`].
     pub fn learn_owners(&mut self, payment: &Decoded, known: &owners::Owners) {
         for address in payment.spends.iter().chain(payment.pays.iter().map(|(address, _)| address)) {
             if let Some(name) = known.of(&address.lock) {
@@ -284,7 +284,7 @@ pub struct Decoded {
     pub pays: Vec<(Address, Amount)>,
 }
 
-/// Finds the payer and the receiver of a payment. The chain contains only addresses. The room knows the first address
+/// Finds the payer and the receiver of a payment. The chain contains only addresses. The model knows the first address
 /// of each wallet, and learns the others from the wallets. It never guesses an owner: what looks like change may be a
 /// payment to a stranger.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
 //! The money of the network's people, as the stage draws it: piles of equal coins, and their sum.
 //!
 //! Coins are read from a node after its tip has changed, so they are known a little later than the block. Pages must
-//! get both together: see [`Room::waits_for_coins`].
+//! get both together: see [`ViewModel::waits_for_coins`].
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 use tally_testnet_core::coins::{Coin, CoinCounts, Maturity, UnlistedCoins};
 
-use super::Room;
+use super::ViewModel;
 use crate::model::{PileView, WalletView};
 
 /// If the wallets take longer than this to catch up, the pages get the blocks without the coins.
@@ -19,7 +19,7 @@ const MAX_WAIT_MS: u64 = 500;
 /// More piles of unconfirmed coins than this are drawn as one.
 const WAITING_PILES: usize = 2;
 
-impl Room {
+impl ViewModel {
     /// The wallets whose coins may have changed since the last call. The caller must ask them.
     pub fn wallets_to_ask(&mut self, now_ms: u64) -> Vec<WalletView> {
         if !std::mem::take(&mut self.money_moved) {
@@ -29,14 +29,14 @@ impl Room {
         self.setup.wallets.clone()
     }
 
-    /// Call this when all wallets of [`Room::wallets_to_ask`] have answered or failed.
+    /// Call this when all wallets of [`ViewModel::wallets_to_ask`] have answered or failed.
     pub fn wallets_answered(&mut self) {
         if !self.money_moved {
             self.asking_wallets_since_ms = None;
         }
     }
 
-    /// Whether the caller should put off [`Room::drain`], because the coins that the pages show belong to an earlier
+    /// Whether the caller should put off [`ViewModel::drain`], because the coins that the pages show belong to an earlier
     /// chain than the waiting events.
     pub fn waits_for_coins(&self, now_ms: u64) -> bool {
         let shows_coins = self.setup.wallets.iter().any(|wallet| wallet.balance.is_some());

@@ -42,10 +42,10 @@ export const state = ({ nodes = 4, height = 0, time_ms = START, ...more } = {}) 
 });
 
 /** What the page knows, and a clock that the test sets. */
-export async function room(first = state()) {
-    const { Room } = await import("../state.js");
+export async function modelOf(first = state()) {
+    const { ViewModel } = await import("../state.js");
     const source = { ms: first.time_ms, now: () => source.ms };
-    const made = new Room(source);
+    const made = new ViewModel(source);
     made.apply(first);
-    return { room: made, source };
+    return { model: made, source };
 }

@@ -5,7 +5,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_testnet_core::topology::Link;
 
-use super::{Connection, Connections, Room};
+use super::{Connection, Connections, ViewModel};
 use crate::model::{ClassView, Event, NodeView};
 
 /// How a phone's node is.
@@ -21,7 +21,7 @@ pub struct PhoneReport {
     pub peers: u32,
 }
 
-impl Room {
+impl ViewModel {
     /// Replaces what is known of the phones, and of their cables with whether each is cut. Phones are never fewer than
     /// before.
     pub fn set_phones(&mut self, phones: &[PhoneReport], cables: &[(Link, bool)]) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tally_primitives::hash::Txid;
 
-use super::Room;
+use super::ViewModel;
 use crate::model::{CrowdView, Event};
 
 #[derive(Clone, Debug, Default)]
@@ -14,7 +14,7 @@ pub(super) struct Crowd {
     payments: BTreeSet<Txid>,
 }
 
-impl Room {
+impl ViewModel {
     pub fn set_crowd(&mut self, view: Option<CrowdView>) {
         if self.crowd.view != view {
             self.crowd.view.clone_from(&view);

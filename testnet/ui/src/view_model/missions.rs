@@ -1,5 +1,5 @@
-//! Missions: tasks for people who learn by doing. Each is a check on what the room knows, so it works in the same way
-//! for real nodes and for simulated ones. Only what happened since the room was opened counts.
+//! Missions: tasks for people who learn by doing. Each is a check on what the model knows, so it works in the same way
+//! for real nodes and for simulated ones. Only what happened since the model was created counts.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,7 +10,7 @@ use tally_testnet_core::attack::{AttackState, Verdict};
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 
-use super::Room;
+use super::ViewModel;
 use super::tree::{Tree, TreeBlock};
 use crate::model::{Event, MissionView, PaymentView};
 
@@ -73,7 +73,7 @@ const MOST_CHAINS: usize = 8;
 
 /// What a check sees.
 struct Facts<'a> {
-    room: &'a Room,
+    model: &'a ViewModel,
     /// What happened until then does not count.
     since_ms: u64,
     /// The nodes that run.
@@ -88,25 +88,25 @@ struct Facts<'a> {
 }
 
 impl<'a> Facts<'a> {
-    fn new(room: &'a Room, since_ms: u64) -> Facts<'a> {
-        let running = room.nodes.iter().filter(|node| node.running).map(|node| node.index).collect();
-        let mut tips: Vec<&TreeBlock> = room.tips.keys().filter_map(|tip| room.tree.get(tip)).collect();
+    fn new(model: &'a ViewModel, since_ms: u64) -> Facts<'a> {
+        let running = model.nodes.iter().filter(|node| node.running).map(|node| node.index).collect();
+        let mut tips: Vec<&TreeBlock> = model.tips.keys().filter_map(|tip| model.tree.get(tip)).collect();
         tips.sort_by_key(|block| std::cmp::Reverse(block.view.height));
         let mut chains: Vec<Vec<&TreeBlock>> = Vec::new();
         for tip in &tips {
             if chains.len() < MOST_CHAINS && !chains.iter().any(|chain| contains(chain, tip)) {
-                chains.push(room.tree.chain(&tip.view.hash).collect());
+                chains.push(model.tree.chain(&tip.view.hash).collect());
             }
         }
         // A tip that was not read yet may be on another chain.
-        let is_agreed = chains.len() == 1 && tips.len() == room.tips.len();
-        let mut facts = Facts { room, since_ms, running, groups: Vec::new(), chains, is_agreed };
+        let is_agreed = chains.len() == 1 && tips.len() == model.tips.len();
+        let mut facts = Facts { model, since_ms, running, groups: Vec::new(), chains, is_agreed };
         facts.groups = facts.find_groups();
         facts
     }
 
     fn find_groups(&self) -> Vec<Vec<usize>> {
-        let connections = &self.room.connections;
+        let connections = &self.model.connections;
         if !connections.all.iter().any(|connection| connection.cut) {
             return vec![self.running.clone()];
         }
@@ -135,7 +135,7 @@ impl<'a> Facts<'a> {
 
     /// The payments that people made, and not chance.
     fn payments(&self) -> impl Iterator<Item = &'a PaymentView> {
-        let payments = &self.room.payments;
+        let payments = &self.model.payments;
         let since_ms = self.since_ms;
         payments.list.iter().filter(move |one| one.seen_ms >= since_ms && payments.is_wanted(&one.txid))
     }
@@ -158,14 +158,14 @@ impl<'a> Facts<'a> {
     /// Whether the best chain has another block at the height of this one. A block can also be missing there because
     /// it was read before any node reported it as its tip.
     fn has_rival(&self, hash: &BlockHash) -> bool {
-        let tree = &self.room.tree;
+        let tree = &self.model.tree;
         let height = tree.chain(hash).next().map(|block| block.view.height);
         tree.best_chain().any(|other| Some(other.view.height) == height && other.view.hash != *hash)
     }
 
     /// The verdict on the last attack.
     fn verdict(&self) -> Option<&'a Verdict> {
-        let attack = self.room.attack.as_ref()?;
+        let attack = self.model.attack.as_ref()?;
         attack.verdict.as_ref().filter(|_| attack.started_ms >= self.since_ms)
     }
 }
@@ -211,7 +211,7 @@ const ORDERS_KEPT: usize = 10;
 
 impl Memory {
     fn follow(&mut self, facts: &Facts, now_ms: u64) {
-        let cut = facts.room.connections.all.iter().filter(|connection| connection.cut).count();
+        let cut = facts.model.connections.all.iter().filter(|connection| connection.cut).count();
         if cut != self.cut.0 {
             self.cut = (cut, now_ms);
         }
@@ -221,16 +221,16 @@ impl Memory {
         let rates = rates(facts);
         // The height stays as long as it is the same miner.
         if self.leader.map(|(node, _)| node) != leader(&rates) {
-            self.leader = leader(&rates).map(|node| (node, facts.room.tree.height()));
+            self.leader = leader(&rates).map(|node| (node, facts.model.tree.height()));
         }
         if self.slowest.map(|(node, _)| node) != slowest(&rates) {
-            self.slowest = slowest(&rates).map(|node| (node, facts.room.tree.height()));
+            self.slowest = slowest(&rates).map(|node| (node, facts.model.tree.height()));
         }
     }
 
     fn follow_nodes(&mut self, facts: &Facts) {
-        let best = facts.room.tree.best().map(|block| block.view.hash);
-        for node in &facts.room.nodes {
+        let best = facts.model.tree.best().map(|block| block.view.hash);
+        for node in &facts.model.nodes {
             let height = node.height.map_or(0, |height| height.get());
             if !node.running {
                 self.down.entry(node.index).or_insert(height);
@@ -249,7 +249,7 @@ impl Memory {
                 self.split = facts.chains.iter().filter_map(|chain| Some(chain.first()?.view.hash)).collect();
             }
         } else if facts.is_agreed {
-            let tree = &facts.room.tree;
+            let tree = &facts.model.tree;
             for tip in std::mem::take(&mut self.split) {
                 let half: Vec<&TreeBlock> = tree.chain(&tip).collect();
                 self.dropped = self.dropped.max(own_part(&half, &facts.chains[0]).count());
@@ -262,7 +262,7 @@ impl Memory {
             match payment.height {
                 Some(height) if self.lost.remove(&payment.txid).is_some() => self.found = Some(height.get()),
                 None if facts.is_agreed && payment.blocks.iter().all(|hash| facts.has_rival(hash)) => {
-                    self.lost.entry(payment.txid).or_insert(facts.room.tree.height());
+                    self.lost.entry(payment.txid).or_insert(facts.model.tree.height());
                 }
                 _ => {}
             }
@@ -277,7 +277,7 @@ impl Memory {
 
 /// The hash rates of the running miners.
 fn rates(facts: &Facts) -> Vec<(usize, f64)> {
-    let nodes = facts.room.nodes.iter().filter(|node| node.running);
+    let nodes = facts.model.nodes.iter().filter(|node| node.running);
     nodes.filter_map(|node| Some((node.index, node.limit.filter(|limit| *limit > 0.0)?))).collect()
 }
 
@@ -330,8 +330,8 @@ impl Missions {
     }
 }
 
-impl Room {
-    /// Checks the missions. [`Room::drain`] does it too, so this is only for networks that run for long between two
+impl ViewModel {
+    /// Checks the missions. [`ViewModel::drain`] does it too, so this is only for networks that run for long between two
     /// calls of that.
     pub fn check_missions(&mut self, now_ms: u64) {
         // Those who only watch cannot do anything.
@@ -418,7 +418,7 @@ const DEEP: u32 = 3;
 
 fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
     let blocks =
-        facts.payments().filter_map(|payment| Some(facts.room.tree.height() + 1 - payment.height?.get())).max();
+        facts.payments().filter_map(|payment| Some(facts.model.tree.height() + 1 - payment.height?.get())).max();
     let blocks = blocks.unwrap_or(0);
     result(blocks >= DEEP, json!({ "blocks": blocks }))
 }
@@ -426,8 +426,8 @@ fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
 fn standstill(facts: &Facts, _: &Memory) -> Outcome {
     let nodes = facts.running.len();
     // An attack's pause does not count.
-    let is_held = facts.room.attack.as_ref().is_some_and(AttackState::holds_miners);
-    let is_still = (facts.room.speed <= 0.0 && !is_held) || rates(facts).is_empty();
+    let is_held = facts.model.attack.as_ref().is_some_and(AttackState::holds_miners);
+    let is_still = (facts.model.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
     result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))
 }
@@ -442,7 +442,7 @@ fn one_block(facts: &Facts, _: &Memory) -> Outcome {
 
 fn empty_block(facts: &Facts, memory: &Memory) -> Outcome {
     for (last, _) in &memory.ordered {
-        if let Some(block) = facts.room.tree.get(last)
+        if let Some(block) = facts.model.tree.get(last)
             && block.is_complete()
             && block.view.transactions == 1
         {
@@ -454,8 +454,8 @@ fn empty_block(facts: &Facts, memory: &Memory) -> Outcome {
 
 fn detour(facts: &Facts, memory: &Memory) -> Outcome {
     let (links, since_ms) = memory.cut;
-    let is_whole = facts.groups.len() == 1 && facts.is_agreed && facts.room.tips.len() == 1;
-    match facts.room.tree.best() {
+    let is_whole = facts.groups.len() == 1 && facts.is_agreed && facts.model.tips.len() == 1;
+    match facts.model.tree.best() {
         Some(tip) if links > 0 && is_whole && facts.is_fresh(tip) && tip.view.seen_ms > since_ms => {
             Ok(json!({ "height": tip.view.height, "links": links }))
         }
@@ -471,15 +471,15 @@ fn late_node(_: &Facts, memory: &Memory) -> Outcome {
 }
 
 fn lone_node(facts: &Facts, _: &Memory) -> Outcome {
-    let is_new = facts.room.tree.best().is_some_and(|block| facts.is_fresh(block));
+    let is_new = facts.model.tree.best().is_some_and(|block| facts.is_fresh(block));
     let mut loneliest = (0, 0);
     for group in &facts.groups {
         if let [node] = group[..]
             && facts.groups.len() > 1
             && is_new
         {
-            let height = facts.room.nodes[node].height.map_or(0, |height| height.get());
-            loneliest = loneliest.max((facts.room.tree.height().saturating_sub(height), node));
+            let height = facts.model.nodes[node].height.map_or(0, |height| height.get());
+            loneliest = loneliest.max((facts.model.tree.height().saturating_sub(height), node));
         }
     }
     let (blocks, node) = loneliest;
@@ -506,7 +506,7 @@ fn one_history(facts: &Facts, _: &Memory) -> Outcome {
                 continue;
             }
             for payment in facts.payments() {
-                let blocks: Vec<_> = payment.blocks.iter().filter_map(|hash| facts.room.tree.get(hash)).collect();
+                let blocks: Vec<_> = payment.blocks.iter().filter_map(|hash| facts.model.tree.get(hash)).collect();
                 let is_in = |chain| blocks.iter().any(|block| contains(chain, block));
                 if is_in(one) && !is_in(other) {
                     return Ok(json!({ "height": blocks[0].view.height }));
@@ -530,14 +530,14 @@ const COUNTED: usize = 10;
 
 /// The blocks of the best chain above a height, the newest first.
 fn blocks_since<'a>(facts: &Facts<'a>, height: u32) -> impl Iterator<Item = &'a TreeBlock> {
-    let blocks = facts.room.tree.best_chain().take_while(move |block| block.view.height.get() > height);
+    let blocks = facts.model.tree.best_chain().take_while(move |block| block.view.height.get() > height);
     let since_ms = facts.since_ms;
     blocks.filter(move |block| block.view.seen_ms > since_ms)
 }
 
 fn majority(facts: &Facts, memory: &Memory) -> Outcome {
     let (node, since) = memory.leader.ok_or(json!({ "blocks": 0 }))?;
-    let name = &facts.room.nodes[node].name;
+    let name = &facts.model.nodes[node].name;
     let last: Vec<&TreeBlock> = blocks_since(facts, since).take(COUNTED).collect();
     let blocks = last.iter().filter(|block| block.view.miner.as_ref() == Some(name)).count();
     let is_done = last.len() == COUNTED && blocks > COUNTED / 2;
@@ -546,9 +546,9 @@ fn majority(facts: &Facts, memory: &Memory) -> Outcome {
 
 fn lucky_miner(facts: &Facts, memory: &Memory) -> Outcome {
     let (node, since) = memory.slowest.ok_or(json!({}))?;
-    let name = &facts.room.nodes[node].name;
+    let name = &facts.model.nodes[node].name;
     let is_hers =
-        |block: &&TreeBlock| block.view.miner.as_ref() == Some(name) && !memory.is_ordered(&facts.room.tree, block);
+        |block: &&TreeBlock| block.view.miner.as_ref() == Some(name) && !memory.is_ordered(&facts.model.tree, block);
     let blocks: Vec<&TreeBlock> = blocks_since(facts, since).collect();
     let pair = blocks.windows(2).find(|pair| pair.iter().all(is_hers)).ok_or(json!({}))?;
     let rates = rates(facts);
@@ -570,7 +570,7 @@ fn bob_loses(facts: &Facts, memory: &Memory) -> Outcome {
         let is_bobs = payment.to.as_deref() == Some(BOB) && payment.from.as_deref() != Some(BOB);
         // The nodes take a payment back whose block was dropped, unless its coin was spent elsewhere. After another
         // block they have had the time for that.
-        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.room.tree.height() > *height);
+        let is_over = memory.lost.get(&payment.txid).is_some_and(|height| facts.model.tree.height() > *height);
         let mut versions = facts.payments().filter(|other| other.first_txid() == payment.first_txid());
         is_bobs && is_over && versions.all(|version| version.nodes.is_empty() && version.height.is_none())
     });
@@ -592,7 +592,7 @@ fn double_spend(facts: &Facts, _: &Memory) -> Outcome {
 const BELIEVED: u32 = 2;
 
 fn eclipse(facts: &Facts, _: &Memory) -> Outcome {
-    let siege = facts.room.eclipse.as_ref().filter(|siege| siege.started_ms >= facts.since_ms);
+    let siege = facts.model.eclipse.as_ref().filter(|siege| siege.started_ms >= facts.since_ms);
     let (blocks, honest) = siege.map_or((0, 0), |siege| (siege.confirmations, siege.honest_blocks));
     counted(blocks >= BELIEVED, blocks, json!({ "blocks": blocks, "honest": honest }))
 }
@@ -601,7 +601,7 @@ fn eclipse(facts: &Facts, _: &Memory) -> Outcome {
 const MEASURED: u32 = 100;
 
 fn selfish(facts: &Facts, _: &Memory) -> Outcome {
-    let pool = facts.room.selfish.as_ref().filter(|pool| pool.started_ms >= facts.since_ms);
+    let pool = facts.model.selfish.as_ref().filter(|pool| pool.started_ms >= facts.since_ms);
     let Some(pool) = pool else {
         return Err(json!({ "blocks": 0, "percent": 0, "share": 0 }));
     };

@@ -8,7 +8,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::{AttackState, Chains, Eclipse, PrivateBlock, SelfishPool};
 
-use super::Room;
+use super::ViewModel;
 use crate::model::{BlockView, Event};
 
 /// Enough for 100 intervals.
@@ -199,7 +199,7 @@ impl Tree {
 /// Blocks that only an attacker has.
 pub(super) type Private = BTreeMap<BlockHash, BlockView>;
 
-impl Room {
+impl ViewModel {
     /// Takes over the state of the attack.
     pub fn attack(&mut self, attack: Option<AttackState>, now_ms: u64) {
         // Pages do not get `chains`, so a change in it is not an event.

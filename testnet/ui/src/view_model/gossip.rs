@@ -101,7 +101,7 @@ impl Gossip {
         }
     }
 
-    /// When the first node had it, if the room saw that.
+    /// When the first node had it, if the model saw that.
     pub(super) fn first_ms(&self, kind: PulseKind, id: &str) -> Option<u64> {
         self.find(kind, id).map(|place| self.items[place].first_ms)
     }
