@@ -342,7 +342,7 @@ impl Controls {
         {
             let name = |typed| self.net.person(typed).ok().map(|person| person.name);
             let parties = Parties { from: name(from), to: name(to), more: 0, amount: amount.parse().ok() };
-            self.hub.with(|model, _| model.paid(txid, parties));
+            self.hub.with(|model, _| model.payments.paid(txid, parties));
         }
         Ok(answer)
     }

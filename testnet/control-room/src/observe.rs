@@ -286,7 +286,7 @@ impl<'a> Session<'a> {
     /// Asks for the payer and the receiver of a payment, if the room does not know them yet.
     fn ask_who_pays(&self) -> Result<(), Over> {
         let node = self.observer.index;
-        let Some(txid) = self.observer.hub.with(|model, now_ms| model.payment_to_name(node, now_ms)) else {
+        let Some(txid) = self.observer.hub.with(|model, now_ms| model.payments.payment_to_name(node, now_ms)) else {
             return Ok(());
         };
         if let Some(payment) = self.read_payment(&txid)? {
@@ -493,9 +493,9 @@ struct PaymentDetails {
 impl PaymentDetails {
     fn show(&self, model: &mut ViewModel) {
         let payment = decoded(&self.info);
-        model.learn_owners(&payment, &self.owners);
-        model.decoded(&payment);
-        model.link_versions(&payment, spent_coins(&self.info));
+        model.payments.learn_owners(&payment, &self.owners);
+        model.payments.decoded(&payment);
+        model.payments.link_versions(&payment, spent_coins(&self.info));
     }
 }
 

@@ -198,7 +198,7 @@ impl RushHour {
         let parties =
             Parties { from: Some(MINER.to_owned()), to: Some("crowd".to_owned()), more: 0, amount: Some(budget.value) };
         self.hub.with(|model, _| {
-            model.paid(budget.outpoint.txid, parties);
+            model.payments.paid(budget.outpoint.txid, parties);
             model.forget_crowd_payments();
         });
         self.send(&[active.crowd.split(budget)], node).map_err(failed)?;

@@ -1,10 +1,12 @@
 //! What the page shows, as state without clocks and connections. It learns from the observers of the nodes, and
 //! produces snapshots and events. Times are arguments, in milliseconds since the Unix epoch.
 
+mod attacks;
 mod coins;
 mod crowd;
 mod gossip;
 pub mod missions;
+mod parties;
 mod payments;
 pub mod phones;
 mod tree;
@@ -27,14 +29,15 @@ use crate::model::{
     ClassView, Event, Intervals, LinkState, LinkView, NetworkView, NewRules, NodeView, PulseKind, Share, Snapshot,
     WalletView,
 };
+use attacks::Attacks;
 use crowd::Crowd;
 use gossip::Gossip;
 use missions::Missions;
-use payments::{Owners, Payments};
-use tree::{Private, Tree, TreeBlock};
+use tree::{Tree, TreeBlock};
 
 pub use gossip::Sender;
-pub use payments::{Decoded, Parties};
+pub use parties::{Decoded, Parties};
+pub use payments::Payments;
 pub use tree::Described;
 
 /// After this time without an answer, the page shows that the node does not answer. Busy nodes are silent for shorter
@@ -107,13 +110,9 @@ pub struct ViewModel {
     /// The tips of the running nodes, with the number of nodes that have each.
     tips: BTreeMap<BlockHash, usize>,
     gossip: Gossip,
-    payments: Payments,
-    owners: Owners,
+    pub payments: Payments,
     crowd: Crowd,
-    attack: Option<AttackState>,
-    /// The blocks that only the attacker has, and those that only the selfish miner has.
-    private: Private,
-    withheld: Private,
+    attacks: Attacks,
     /// Blocks that an observer reads from a node now, and since when.
     asked: BTreeMap<BlockHash, u64>,
     changes: Changes,
@@ -126,8 +125,6 @@ pub struct ViewModel {
     speed_since_ms: u64,
     rested_ms: f64,
     condition: Vec<Sentence>,
-    selfish: Option<SelfishPool>,
-    eclipse: Option<Eclipse>,
     new_rules: Option<NewRules>,
     /// The height at which a node reported them last.
     rules_known_at: Option<Height>,
@@ -154,12 +151,24 @@ struct Changes {
     all: bool,
 }
 
+impl Changes {
+    fn push(&mut self, event: Event) {
+        if self.events.len() >= EVENTS_WAITING {
+            self.events.clear();
+            self.all = true;
+        }
+        if !self.all {
+            self.events.push(event);
+        }
+    }
+}
+
 impl ViewModel {
     pub fn new(setup: Setup) -> ViewModel {
         let node = |(index, name): (usize, &String)| NodeView { index, name: name.clone(), ..NodeView::default() };
-        let mut owners = Owners::default();
+        let mut payments = Payments::default();
         for wallet in &setup.wallets {
-            owners.learn(&wallet.address, &wallet.name);
+            payments.owners.learn(&wallet.address, &wallet.name);
         }
         ViewModel {
             nodes: setup.names.iter().enumerate().map(node).collect(),
@@ -168,7 +177,7 @@ impl ViewModel {
             silent_since_ms: vec![None; setup.names.len()],
             connections: Connections::new(&setup.links, setup.names.len()),
             setup,
-            owners,
+            payments,
             speed: 1.0,
             money_moved: true,
             ..ViewModel::default()
@@ -231,7 +240,7 @@ impl ViewModel {
         let new_rules = Some(NewRules { name: name.clone(), deployment: deployment.clone() });
         if self.new_rules != new_rules {
             self.new_rules.clone_from(&new_rules);
-            self.tell(Event::Rules { new_rules });
+            self.changes.push(Event::Rules { new_rules });
         }
     }
 
@@ -249,14 +258,14 @@ impl ViewModel {
         if self.speed.total_cmp(&speed).is_ne() {
             self.rested_ms = self.rested_by(now_ms);
             (self.speed, self.speed_since_ms) = (speed, now_ms);
-            self.tell(Event::Speed { speed });
+            self.changes.push(Event::Speed { speed });
         }
     }
 
     pub fn set_condition(&mut self, condition: Vec<Sentence>) {
         if self.condition != condition {
             self.condition.clone_from(&condition);
-            self.tell(Event::Condition { condition });
+            self.changes.push(Event::Condition { condition });
         }
     }
 
@@ -346,15 +355,14 @@ impl ViewModel {
             return;
         }
         // If an attacker's coinbase names nobody, the attack's record does.
-        let private = self.private.remove(&block.hash).or_else(|| self.withheld.remove(&block.hash));
-        if let Some(miner) = private.and_then(|private| private.miner) {
+        if let Some(miner) = self.attacks.take_published(&block.hash).and_then(|private| private.miner) {
             self.tree.attribute(&block.hash, &miner);
         }
         // A block in the middle of the best chain changes it, although the tip stays.
         self.changes.chain |= self.tree.best_chain().any(|known| known.view.hash == block.hash);
         if let Some(known) = self.tree.get(&block.hash) {
             let block = known.view.clone();
-            self.tell(Event::Block { block });
+            self.changes.push(Event::Block { block });
         }
         self.payments.follow(&self.tree);
         self.follow_tips();
@@ -370,13 +378,28 @@ impl ViewModel {
         self.follow_tips();
     }
 
+    /// Takes over the state of the 51 % attack.
+    pub fn attack(&mut self, attack: Option<AttackState>, now_ms: u64) {
+        self.attacks.set_double_spend(attack, &mut self.tree, &mut self.changes, now_ms);
+    }
+
+    /// Takes over the state of a selfish pool; `None` when it has stopped.
+    pub fn selfish(&mut self, selfish: Option<SelfishPool>, now_ms: u64) {
+        self.attacks.set_selfish(selfish, &mut self.tree, &mut self.changes, now_ms);
+    }
+
+    /// Takes over the state of an eclipse; `None` when the victim has honest peers again.
+    pub fn eclipse(&mut self, eclipse: Option<Eclipse>) {
+        self.attacks.set_eclipse(eclipse, &mut self.changes);
+    }
+
     pub fn notice(&mut self, text: &str) {
-        self.tell(Event::Notice { text: text.to_owned(), text_said: None });
+        self.changes.push(Event::Notice { text: text.to_owned(), text_said: None });
     }
 
     /// As [`ViewModel::notice`], but pages show it in the reader's language.
     pub fn say(&mut self, said: LocalizedMessage) {
-        self.tell(Event::Notice { text: said.to_string(), text_said: Some(said) });
+        self.changes.push(Event::Notice { text: said.to_string(), text_said: Some(said) });
     }
 
     /// Replaces the list of wallets. Known balances stay.
@@ -385,14 +408,14 @@ impl ViewModel {
             if let Some(known) = self.setup.wallets.iter().find(|known| known.name == wallet.name) {
                 *wallet = WalletView { address: wallet.address.clone(), node: wallet.node, ..known.clone() };
             }
-            self.owners.learn(&wallet.address, &wallet.name);
+            self.payments.owners.learn(&wallet.address, &wallet.name);
         }
         if self.setup.wallets != wallets {
             self.setup.wallets.clone_from(&wallets);
             self.money_moved = true;
             // The new person may have been paid before, when the address was a stranger's.
             self.payments.ask_again();
-            self.tell(Event::Wallets { wallets });
+            self.changes.push(Event::Wallets { wallets });
         }
     }
 
@@ -443,7 +466,7 @@ impl ViewModel {
 
     pub fn snapshot(&self, now_ms: u64) -> Snapshot {
         let mut blocks = self.tree.shown();
-        blocks.extend(self.private.values().chain(self.withheld.values()).cloned());
+        blocks.extend(self.attacks.private_blocks().cloned());
         blocks.sort_by_key(|block| (block.height, block.seen_ms, block.hash));
         Snapshot {
             network: self.setup.network.clone(),
@@ -456,26 +479,16 @@ impl ViewModel {
             intervals: self.intervals(),
             shares: self.shares(),
             wallets: self.setup.wallets.clone(),
-            attack: self.attack.clone(),
+            attack: self.attacks.double_spend.clone(),
             speed: self.speed,
             condition: self.condition.clone(),
             opened_ms: self.opened_ms,
             new_rules: self.new_rules.clone(),
             class: self.class.clone(),
-            selfish: self.selfish.clone(),
-            eclipse: self.eclipse.clone(),
+            selfish: self.attacks.selfish.clone(),
+            eclipse: self.attacks.eclipse.clone(),
             crowd: self.crowd.view.clone(),
             missions: self.missions.views.clone(),
-        }
-    }
-
-    fn tell(&mut self, event: Event) {
-        if self.changes.events.len() >= EVENTS_WAITING {
-            self.changes.events.clear();
-            self.changes.all = true;
-        }
-        if !self.changes.all {
-            self.changes.events.push(event);
         }
     }
 

@@ -125,7 +125,7 @@ impl Money {
                     let addresses = follower.take_used();
                     self.hub.with(|model, _| {
                         model.set_coin_counts(name, Some(coins.tip), &coins.listed, &coins.unlisted);
-                        model.learn_addresses(name, &addresses);
+                        model.payments.learn_addresses(name, &addresses);
                     });
                     return None;
                 }

@@ -117,11 +117,13 @@ impl Stage {
             What::Paid { txid, from, to, amount, node, by_chance } => {
                 let name = |person: usize| play.people().get(person).map(|person: &Person| person.name.to_owned());
                 self.arrived(Item::Payment(txid), None, node, now_ms);
-                self.model.paid(txid, Parties { from: name(from), to: name(to), more: 0, amount: Some(amount) });
+                self.model
+                    .payments
+                    .paid(txid, Parties { from: name(from), to: name(to), more: 0, amount: Some(amount) });
                 if by_chance {
-                    self.model.paid_by_chance(&txid);
+                    self.model.payments.paid_by_chance(&txid);
                 } else {
-                    self.model.keep(txid);
+                    self.model.payments.keep(txid);
                 }
             }
             What::Cut { a, b, cut } => self.cut(play, a, b, cut),

@@ -18,7 +18,7 @@ impl ViewModel {
     pub fn set_crowd(&mut self, view: Option<CrowdView>) {
         if self.crowd.view != view {
             self.crowd.view.clone_from(&view);
-            self.tell(Event::Crowd { crowd: view });
+            self.changes.push(Event::Crowd { crowd: view });
         }
     }
 

@@ -165,7 +165,7 @@ impl<'a> Facts<'a> {
 
     /// The verdict on the last attack.
     fn verdict(&self) -> Option<&'a Verdict> {
-        let attack = self.model.attack.as_ref()?;
+        let attack = self.model.attacks.double_spend.as_ref()?;
         attack.verdict.as_ref().filter(|_| attack.started_ms >= self.since_ms)
     }
 }
@@ -345,7 +345,7 @@ impl ViewModel {
         let facts = Facts::new(self, missions.since_ms.max(self.opened_ms));
         let news = missions.look(&facts, now_ms);
         self.missions = missions;
-        news.into_iter().for_each(|mission| self.tell(Event::Mission { mission }));
+        news.into_iter().for_each(|mission| self.changes.push(Event::Mission { mission }));
     }
 
     /// What happens until then does not count for missions. Call it if others have caused that.
@@ -426,7 +426,7 @@ fn three_blocks(facts: &Facts, _: &Memory) -> Outcome {
 fn standstill(facts: &Facts, _: &Memory) -> Outcome {
     let nodes = facts.running.len();
     // An attack's pause does not count.
-    let is_held = facts.model.attack.as_ref().is_some_and(AttackState::holds_miners);
+    let is_held = facts.model.attacks.double_spend.as_ref().is_some_and(AttackState::holds_miners);
     let is_still = (facts.model.speed <= 0.0 && !is_held) || rates(facts).is_empty();
     let waits = |payment: &PaymentView| payment.blocks.is_empty() && payment.nodes.len() == nodes;
     result(is_still && nodes > 0 && facts.payments().any(waits), json!({ "nodes": nodes }))
@@ -592,7 +592,7 @@ fn double_spend(facts: &Facts, _: &Memory) -> Outcome {
 const BELIEVED: u32 = 2;
 
 fn eclipse(facts: &Facts, _: &Memory) -> Outcome {
-    let siege = facts.model.eclipse.as_ref().filter(|siege| siege.started_ms >= facts.since_ms);
+    let siege = facts.model.attacks.eclipse.as_ref().filter(|siege| siege.started_ms >= facts.since_ms);
     let (blocks, honest) = siege.map_or((0, 0), |siege| (siege.confirmations, siege.honest_blocks));
     counted(blocks >= BELIEVED, blocks, json!({ "blocks": blocks, "honest": honest }))
 }
@@ -601,7 +601,7 @@ fn eclipse(facts: &Facts, _: &Memory) -> Outcome {
 const MEASURED: u32 = 100;
 
 fn selfish(facts: &Facts, _: &Memory) -> Outcome {
-    let pool = facts.model.selfish.as_ref().filter(|pool| pool.started_ms >= facts.since_ms);
+    let pool = facts.model.attacks.selfish.as_ref().filter(|pool| pool.started_ms >= facts.since_ms);
     let Some(pool) = pool else {
         return Err(json!({ "blocks": 0, "percent": 0, "share": 0 }));
     };

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tally_primitives::address::Address;
-use tally_primitives::flow;
 use tally_primitives::hash::Txid;
 use tally_primitives::owners;
-use tally_primitives::transaction::{OutPoint, Output};
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 
 use super::ViewModel;
+use super::parties::{Decoded, Owners, Parties};
 use super::tree::Tree;
 use crate::model::{PaymentView, PulseKind};
 
@@ -23,7 +23,7 @@ const KEPT: usize = 5;
 const ASKING_MS: u64 = 50;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Payments {
+pub struct Payments {
     /// The oldest first.
     pub(super) list: VecDeque<PaymentView>,
     pub(super) changed: BTreeSet<Txid>,
@@ -34,6 +34,7 @@ pub(super) struct Payments {
     /// Those that nodes accepted since the model was created, without payments of chance.
     wanted: BTreeSet<Txid>,
     contents: BTreeMap<Txid, Content>,
+    pub(super) owners: Owners,
 }
 
 /// What a listed transaction spends and pays.
@@ -91,7 +92,7 @@ impl Payments {
         }
     }
 
-    pub(super) fn name(&mut self, txid: &Txid, parties: &Parties) {
+    fn name(&mut self, txid: &Txid, parties: &Parties) {
         let Some(payment) = self.find(txid) else {
             return;
         };
@@ -133,52 +134,15 @@ impl Payments {
         }
     }
 
-    pub(super) fn drain(&mut self) -> Vec<PaymentView> {
-        let changed = std::mem::take(&mut self.changed);
-        self.list.iter().filter(|payment| changed.contains(&payment.txid)).cloned().collect()
-    }
-
-    fn find(&mut self, txid: &Txid) -> Option<&mut PaymentView> {
-        self.list.iter_mut().rev().find(|payment| payment.txid == *txid)
-    }
-}
-
-fn has_stranger(payment: &&PaymentView) -> bool {
-    payment.from.is_none() || payment.to.is_none()
-}
-
-impl ViewModel {
-    pub fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, now_ms: u64) {
-        let seen_ms = self.gossip.arrived(PulseKind::Payment, &txid.to_string(), node, now_ms);
-        let is_new = self.payments.find(&txid).is_none();
-        self.waiting(node, txid, fee, size, seen_ms);
-        if is_new {
-            self.payments.wanted.insert(txid);
-        }
-        self.count_mempool(node, 1);
-    }
-
     /// Call this for a payment that nobody wanted: a simulated network makes some by chance.
     pub fn paid_by_chance(&mut self, txid: &Txid) {
-        self.payments.wanted.remove(txid);
-    }
-
-    /// Call this for a payment that was found in a node's mempool.
-    pub fn waiting(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, seen_ms: u64) {
-        if self.payments.accepted(node, txid, fee, size, seen_ms) {
-            self.payments.follow(&self.tree);
-        }
-    }
-
-    pub fn removed(&mut self, node: usize, txid: &Txid, reason: RemovalReason) {
-        self.payments.removed(node, txid, Some(reason));
-        self.count_mempool(node, -1);
+        self.wanted.remove(txid);
     }
 
     /// A payment whose payer and receiver this node should be asked for. The caller must ask: each payment is returned
     /// only once.
     pub fn payment_to_name(&mut self, node: usize, now_ms: u64) -> Option<Txid> {
-        let Payments { list, asked, asked_ms, .. } = &mut self.payments;
+        let Payments { list, asked, asked_ms, .. } = self;
         if now_ms.saturating_sub(*asked_ms) < ASKING_MS {
             return None;
         }
@@ -194,7 +158,7 @@ impl ViewModel {
         Some(txid)
     }
 
-    /// Learns who owns the addresses of a payment. Call it before [`ViewModel::decoded`].
+    /// Learns who owns the addresses of a payment. Call it before [`Payments::decoded`].
     pub fn learn_owners(&mut self, payment: &Decoded, known: &owners::Owners) {
         for address in payment.spends.iter().chain(payment.pays.iter().map(|(address, _)| address)) {
             if let Some(name) = known.of(&address.lock) {
@@ -205,18 +169,18 @@ impl ViewModel {
 
     pub fn decoded(&mut self, payment: &Decoded) {
         let parties = self.owners.name(payment);
-        self.payments.name(&payment.txid, &parties);
+        self.name(&payment.txid, &parties);
     }
 
     /// Finds the other versions of a payment that spends these coins. They share a coin with it, pay the same amounts
     /// to the same receivers, and have another fee. So a cancellation or a double spend is not a version.
     pub fn link_versions(&mut self, payment: &Decoded, coins: BTreeSet<OutPoint>) {
-        let Some(fee) = self.payments.find(&payment.txid).map(|view| view.fee) else { return };
-        let Payments { list, contents, changed, .. } = &mut self.payments;
+        let Some(fee) = self.find(&payment.txid).map(|view| view.fee) else { return };
+        let Payments { list, contents, changed, owners, .. } = self;
 
-        let paid = self.owners.without_change(payment);
+        let paid = owners.without_change(payment);
         let is_alike =
-            |other: &Content| !other.coins.is_disjoint(&coins) && self.owners.without_change(&other.decoded) == paid;
+            |other: &Content| !other.coins.is_disjoint(&coins) && owners.without_change(&other.decoded) == paid;
         let mut versions = list.iter_mut().filter(|view| {
             view.txid == payment.txid || (view.fee != fee && contents.get(&view.txid).is_some_and(is_alike))
         });
@@ -232,156 +196,67 @@ impl ViewModel {
 
     /// Call this when a control paid: it knows the payer and the receiver. It knows no amount for `max`.
     pub fn paid(&mut self, txid: Txid, parties: Parties) {
-        let amount = parties.amount.or_else(|| self.payments.find(&txid)?.amount);
-        self.payments.name(&txid, &Parties { amount, ..parties.clone() });
+        let amount = parties.amount.or_else(|| self.find(&txid)?.amount);
+        self.name(&txid, &Parties { amount, ..parties.clone() });
         self.owners.tell(txid, parties);
     }
 
     /// Keeps a payment on the page, even if many others follow. Call it for payments that the user made.
     pub fn keep(&mut self, txid: Txid) {
-        let kept = &mut self.payments.kept;
-        if kept.len() == KEPT {
-            kept.pop_front();
+        if self.kept.len() == KEPT {
+            self.kept.pop_front();
         }
-        kept.push_back(txid);
+        self.kept.push_back(txid);
     }
 
     /// Call this with more addresses of a wallet. Payments to and from them get their names.
     pub fn learn_addresses(&mut self, owner: &str, addresses: &[Address]) {
-        let known = self.owners.owners.len();
+        let known = self.owners.address_count();
         addresses.iter().for_each(|address| self.owners.learn(address, owner));
-        if self.owners.owners.len() > known {
-            self.payments.ask_again();
+        if self.owners.address_count() > known {
+            self.ask_again();
         }
+    }
+
+    pub(super) fn drain(&mut self) -> Vec<PaymentView> {
+        let changed = std::mem::take(&mut self.changed);
+        self.list.iter().filter(|payment| changed.contains(&payment.txid)).cloned().collect()
+    }
+
+    fn find(&mut self, txid: &Txid) -> Option<&mut PaymentView> {
+        self.list.iter_mut().rev().find(|payment| payment.txid == *txid)
+    }
+}
+
+fn has_stranger(payment: &&PaymentView) -> bool {
+    payment.from.is_none() || payment.to.is_none()
+}
+
+/// What concerns the nodes and the blocks too.
+impl ViewModel {
+    pub fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, now_ms: u64) {
+        let seen_ms = self.gossip.arrived(PulseKind::Payment, &txid.to_string(), node, now_ms);
+        let is_new = self.payments.find(&txid).is_none();
+        self.waiting(node, txid, fee, size, seen_ms);
+        if is_new {
+            self.payments.wanted.insert(txid);
+        }
+        self.count_mempool(node, 1);
+    }
+
+    /// Call this for a payment that was found in a node's mempool.
+    pub fn waiting(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, seen_ms: u64) {
+        if self.payments.accepted(node, txid, fee, size, seen_ms) {
+            self.payments.follow(&self.tree);
+        }
+    }
+
+    pub fn removed(&mut self, node: usize, txid: &Txid, reason: RemovalReason) {
+        self.payments.removed(node, txid, Some(reason));
+        self.count_mempool(node, -1);
     }
 
     pub(super) fn count_mempool(&mut self, node: usize, change: i64) {
         self.change_node(node, |view| view.mempool = view.mempool.saturating_add_signed(change));
-    }
-}
-
-/// Payments whose parties are remembered because a control named them.
-const TOLD_KEPT: usize = 64;
-
-const ADDRESSES_KEPT: usize = 10_000;
-
-/// The names are those of the network's wallets; `None` for a stranger.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Parties {
-    pub from: Option<String>,
-    pub to: Option<String>,
-    /// The number of other receivers.
-    pub more: usize,
-    /// Without the change.
-    pub amount: Option<Amount>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decoded {
-    pub txid: Txid,
-    /// The owners of the coins that it spends.
-    pub spends: Vec<Address>,
-    pub pays: Vec<(Address, Amount)>,
-}
-
-/// Finds the payer and the receiver of a payment. The chain contains only addresses. The model knows the first address
-/// of each wallet, and learns the others from the wallets. It never guesses an owner: what looks like change may be a
-/// payment to a stranger.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Owners {
-    owners: BTreeMap<Address, String>,
-    told: VecDeque<(Txid, Parties)>,
-}
-
-impl Owners {
-    pub(super) fn learn(&mut self, address: &Address, owner: &str) {
-        if self.owners.len() < ADDRESSES_KEPT {
-            self.owners.entry(address.clone()).or_insert_with(|| owner.to_owned());
-        }
-    }
-
-    /// Learns the address of somebody whose name may change.
-    pub(super) fn name_again(&mut self, address: &Address, owner: &str) {
-        self.learn(address, owner);
-        if let Some(known) = self.owners.get_mut(address).filter(|known| *known != owner) {
-            owner.clone_into(known);
-        }
-    }
-
-    pub(super) fn tell(&mut self, txid: Txid, parties: Parties) {
-        if self.told.len() == TOLD_KEPT {
-            self.told.pop_front();
-        }
-        self.told.push_back((txid, parties));
-    }
-
-    /// Names the two parties.
-    pub(super) fn name(&self, payment: &Decoded) -> Parties {
-        let found = match self.payer_of(payment) {
-            Some(from) => self.paid_by(payment, from),
-            None => self.paid_by_a_stranger(payment),
-        };
-
-        match self.told.iter().rev().find(|(txid, _)| *txid == payment.txid) {
-            Some((_, told)) => {
-                let to = told.to.clone().or(found.to.filter(|_| found.from.is_some()));
-                Parties { to, amount: told.amount.or(found.amount), ..told.clone() }
-            }
-            None => found,
-        }
-    }
-
-    /// The owner of all spent coins.
-    fn payer_of(&self, payment: &Decoded) -> Option<&String> {
-        let payer = self.owners.get(payment.spends.first()?)?;
-        payment.spends.iter().all(|address| self.owners.get(address) == Some(payer)).then_some(payer)
-    }
-
-    /// The outputs that do not return to the payer, sorted.
-    fn without_change(&self, payment: &Decoded) -> Vec<(Address, Amount)> {
-        let mut paid = payment.pays.clone();
-        if let Some(payer) = self.payer_of(payment) {
-            paid.retain(|(address, _)| self.owners.get(address) != Some(payer));
-        }
-
-        paid.sort();
-        paid
-    }
-
-    fn paid_by(&self, payment: &Decoded, payer: &str) -> Parties {
-        let from = Some(payer.to_owned());
-        let mut paid = self.without_change(payment);
-
-        if paid.is_empty() {
-            let outputs: Vec<Output> =
-                payment.pays.iter().map(|(address, value)| Output { value: *value, lock: address.lock }).collect();
-            let amount = Amount::checked_sum(flow::paid_to_self(&outputs).iter().map(|output| output.value));
-            return Parties { to: from.clone(), from, more: 0, amount };
-        }
-
-        // Without known change, any output to an unknown address may be the change.
-        if paid.len() == payment.pays.len() && paid.len() > 1 {
-            paid.retain(|(address, _)| self.owners.contains_key(address));
-        }
-
-        let receivers: BTreeSet<&String> = paid.iter().filter_map(|(address, _)| self.owners.get(address)).collect();
-        let strangers = paid.iter().filter(|(address, _)| !self.owners.contains_key(address)).count();
-        Parties {
-            from,
-            to: receivers.first().copied().cloned(),
-            more: (receivers.len() + strangers).saturating_sub(1),
-            amount: Amount::checked_sum(paid.iter().map(|(_, amount)| *amount)).filter(|_| !paid.is_empty()),
-        }
-    }
-
-    fn paid_by_a_stranger(&self, payment: &Decoded) -> Parties {
-        let to = payment.pays.iter().find_map(|(address, _)| self.owners.get(address).cloned());
-        let amount = to.as_ref().and_then(|to| self.paid_to(payment, to));
-        Parties { from: None, to, more: 0, amount }
-    }
-
-    fn paid_to(&self, payment: &Decoded, to: &str) -> Option<Amount> {
-        let own = payment.pays.iter().filter(|(address, _)| self.owners.get(address).is_some_and(|who| who == to));
-        own.map(|(_, amount)| *amount).try_fold(Amount::ZERO, Amount::checked_add)
     }
 }

@@ -29,7 +29,7 @@ impl ViewModel {
         self.setup.names.truncate(own);
         self.setup.names.extend(phones.iter().map(|phone| phone.name.clone()));
         for (index, phone) in (own..).zip(phones) {
-            phone.address.iter().for_each(|address| self.owners.name_again(address, &phone.name));
+            phone.address.iter().for_each(|address| self.payments.owners.name_again(address, &phone.name));
             if index == self.nodes.len() {
                 self.nodes.push(NodeView { index, phone: true, ..NodeView::default() });
                 self.listens.push(None);
@@ -54,7 +54,7 @@ impl ViewModel {
     pub fn set_class(&mut self, class: ClassView) {
         if self.class.as_ref() != Some(&class) {
             self.class = Some(class.clone());
-            self.tell(Event::Class { class: Box::new(class) });
+            self.changes.push(Event::Class { class: Box::new(class) });
         }
     }
 }

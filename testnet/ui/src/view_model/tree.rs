@@ -1,15 +1,13 @@
 //! The tree of blocks, with forks and stale blocks, and what follows from it: the best chain, the time between blocks,
-//! the miners' shares. And the blocks that only an attacker has until they are published.
+//! the miners' shares.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_testnet_core::attack::{AttackState, Chains, Eclipse, PrivateBlock, SelfishPool};
 
-use super::ViewModel;
-use crate::model::{BlockView, Event};
+use crate::model::BlockView;
 
 /// Enough for 100 intervals.
 const HEIGHTS_KEPT: u32 = 120;
@@ -193,97 +191,5 @@ impl Tree {
             *miners.entry(block.view.miner.clone()).or_insert(0) += 1;
         }
         miners
-    }
-}
-
-/// Blocks that only an attacker has.
-pub(super) type Private = BTreeMap<BlockHash, BlockView>;
-
-impl ViewModel {
-    /// Takes over the state of the attack.
-    pub fn attack(&mut self, attack: Option<AttackState>, now_ms: u64) {
-        // Pages do not get `chains`, so a change in it is not an event.
-        let attack = attack.map(|attack| AttackState { chains: Chains::default(), ..attack });
-        if self.attack == attack {
-            return;
-        }
-
-        let miner = attack.as_ref().and_then(|attack| attack.node.as_ref()).map(|node| &node.name);
-        let blocks = attack.iter().flat_map(|attack| &attack.blocks);
-        let blocks = blocks.map(|block| private(*block, miner.cloned(), now_ms)).collect();
-        let before = std::mem::take(&mut self.private);
-        self.private = self.withhold(&before, blocks);
-        self.attack.clone_from(&attack);
-        self.tell(Event::Attack { attack: attack.map(Box::new) });
-    }
-
-    /// Takes over the state of a selfish pool; `None` when it has stopped.
-    pub fn selfish(&mut self, selfish: Option<SelfishPool>, now_ms: u64) {
-        if self.selfish == selfish {
-            return;
-        }
-        let blocks = selfish.iter().flat_map(|selfish| {
-            selfish.blocks.iter().map(|block| private(*block, Some(selfish.miner.clone()), now_ms))
-        });
-        let before = std::mem::take(&mut self.withheld);
-        self.withheld = self.withhold(&before, blocks.collect());
-        self.selfish.clone_from(&selfish);
-        self.tell(Event::Selfish { selfish });
-    }
-
-    /// Takes over the state of an eclipse; `None` when the victim has honest peers again.
-    pub fn eclipse(&mut self, eclipse: Option<Eclipse>) {
-        if self.eclipse != eclipse {
-            self.eclipse.clone_from(&eclipse);
-            self.tell(Event::Eclipse { eclipse });
-        }
-    }
-
-    /// Tells about new private blocks, and returns those that are still private.
-    fn withhold(&mut self, before: &Private, blocks: Vec<BlockView>) -> Private {
-        let mut withheld = Private::new();
-        for mut view in blocks {
-            if self.tree.get(&view.hash).is_some() {
-                self.attribute(&view);
-                continue;
-            }
-            match before.get(&view.hash) {
-                Some(known) => view.seen_ms = known.seen_ms,
-                None => self.tell(Event::Block { block: view.clone() }),
-            }
-            withheld.insert(view.hash, view);
-        }
-        // Private blocks that the attacker dropped are gone for good. No event removes blocks, so the pages get the
-        // whole state.
-        let gone = |hash: &BlockHash| !withheld.contains_key(hash) && self.tree.get(hash).is_none();
-        self.changes.all |= before.keys().any(gone);
-        withheld
-    }
-
-    /// Names the attacker as the miner of a block that the nodes have.
-    fn attribute(&mut self, block: &BlockView) {
-        if let Some(miner) = &block.miner
-            && self.tree.attribute(&block.hash, miner)
-            && let Some(known) = self.tree.get(&block.hash)
-        {
-            self.changes.chain = true;
-            let block = known.view.clone();
-            self.tell(Event::Block { block });
-        }
-    }
-}
-
-fn private(block: PrivateBlock, miner: Option<String>, now_ms: u64) -> BlockView {
-    let PrivateBlock { hash, prev, height } = block;
-    BlockView {
-        hash,
-        prev,
-        height,
-        time: u32::try_from(now_ms / 1000).unwrap_or(u32::MAX),
-        seen_ms: now_ms,
-        miner,
-        transactions: 1,
-        work: None,
-        private: true,
     }
 }

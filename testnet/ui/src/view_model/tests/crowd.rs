@@ -159,7 +159,7 @@ fn an_eclipse_is_part_of_the_state() {
 fn the_users_payment_stays_among_hundreds() {
     let mut model = model();
     let id = |number: u8| Txid::from_bytes([number; 32]);
-    model.keep(id(0));
+    model.payments.keep(id(0));
     for number in 0..200 {
         model.accepted(1, id(number), Amount::from_notches(1), 200, START_MS + u64::from(number));
     }

@@ -9,7 +9,7 @@ use tally_testnet_core::coins::{Coin, Maturity};
 
 use super::{START_MS, address, described, hash, model, pulses, spread, wallet};
 use crate::model::{Event, PileView, PulseKind};
-use crate::view_model::payments::Decoded;
+use crate::view_model::parties::Decoded;
 use crate::view_model::tree::Described;
 use crate::view_model::{Parties, Sender, ViewModel};
 
@@ -26,27 +26,30 @@ fn payment(number: u8, from: u8, change: u8) -> Decoded {
 #[test]
 fn a_payment_from_change_names_the_payer() {
     let mut model = model();
-    model.learn_addresses("alice", &[address(7)]);
+    model.payments.learn_addresses("alice", &[address(7)]);
     for (number, from, change) in [(50, 1, 7), (51, 7, 8)] {
         model.accepted(0, Txid::from_bytes([number; 32]), Amount::ZERO, 1, START_MS);
-        assert_eq!(model.payment_to_name(0, START_MS + u64::from(number) * 100), Some(Txid::from_bytes([number; 32])));
-        model.decoded(&payment(number, from, change));
+        assert_eq!(
+            model.payments.payment_to_name(0, START_MS + u64::from(number) * 100),
+            Some(Txid::from_bytes([number; 32]))
+        );
+        model.payments.decoded(&payment(number, from, change));
         let shown = model.snapshot(START_MS).payments.pop().expect("it is shown");
         assert_eq!((shown.from.as_deref(), shown.to.as_deref()), (Some("alice"), Some("bob")), "{number}");
         assert_eq!(shown.amount, Some(Amount::from_notches(10)));
     }
-    assert_eq!(model.payment_to_name(0, START_MS * 2), None, "each payment is asked about once");
+    assert_eq!(model.payments.payment_to_name(0, START_MS * 2), None, "each payment is asked about once");
 }
 
 #[test]
 fn only_the_payers_addresses_get_the_payers_name() {
     let mut model = model();
-    model.learn_addresses("alice", &[address(7), address(8)]);
+    model.payments.learn_addresses("alice", &[address(7), address(8)]);
     let mut show = |number: u8, from: u8, pays: &[(u8, &str)]| {
         let pays = pays.iter().map(|(to, value)| (address(*to), value.parse().expect("an amount"))).collect();
         let paid = Decoded { pays, ..payment(number, from, 0) };
         model.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
-        model.decoded(&paid);
+        model.payments.decoded(&paid);
 
         let shown = model.snapshot(START_MS).payments.pop().expect("it is shown");
         let names = [shown.from, shown.to].map(|name| name.unwrap_or_else(|| "?".to_owned()));
@@ -171,7 +174,7 @@ fn a_payment_to_several_people_shows_their_sum() {
     let pays = [(2, 2), (9, 2), (7, 96)].map(|(to, value)| (address(to), Amount::from_notches(value))).to_vec();
     let paid = Decoded { pays, ..payment(50, 1, 7) };
     model.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
-    model.decoded(&paid);
+    model.payments.decoded(&paid);
     let shown = model.snapshot(START_MS).payments.remove(0);
     assert_eq!((shown.to.as_deref(), shown.more, shown.amount), (Some("bob"), 1, Some(Amount::from_notches(4))));
 }
@@ -203,8 +206,8 @@ fn earlier_payments_to_a_new_person_are_named() {
         if to.is_some() {
             model.set_wallets(vec![wallet("alice", 1, 0), wallet("bob", 2, 2), wallet("carol", 9, 1)]);
         }
-        assert_eq!(model.payment_to_name(0, time_ms), Some(paid.txid));
-        model.decoded(&paid);
+        assert_eq!(model.payments.payment_to_name(0, time_ms), Some(paid.txid));
+        model.payments.decoded(&paid);
         assert_eq!(model.snapshot(time_ms).payments[0].to.as_deref(), to);
     }
     let told = model.drain(START_MS + 300).into_iter().find_map(|event| match event {
@@ -220,13 +223,13 @@ fn payments_to_new_addresses_are_named() {
     let amount = Amount::from_notches;
     let paid = Decoded { pays: vec![(address(9), amount(10)), (address(7), amount(90))], ..payment(50, 1, 7) };
     model.accepted(0, paid.txid, Amount::ZERO, 1, START_MS);
-    assert_eq!(model.payment_to_name(0, START_MS + 100), Some(paid.txid));
-    model.decoded(&paid);
-    model.learn_addresses("bob", &[address(2)]);
-    assert_eq!(model.payment_to_name(0, START_MS + 200), None, "nothing new is known");
-    model.learn_addresses("bob", &[address(9)]);
-    assert_eq!(model.payment_to_name(0, START_MS + 300), Some(paid.txid));
-    model.decoded(&paid);
+    assert_eq!(model.payments.payment_to_name(0, START_MS + 100), Some(paid.txid));
+    model.payments.decoded(&paid);
+    model.payments.learn_addresses("bob", &[address(2)]);
+    assert_eq!(model.payments.payment_to_name(0, START_MS + 200), None, "nothing new is known");
+    model.payments.learn_addresses("bob", &[address(9)]);
+    assert_eq!(model.payments.payment_to_name(0, START_MS + 300), Some(paid.txid));
+    model.payments.decoded(&paid);
     let shown = model.snapshot(START_MS).payments.pop().expect("it is shown");
     assert_eq!((shown.to.as_deref(), shown.amount), (Some("bob"), Some(amount(10))));
 }
@@ -300,7 +303,7 @@ fn only_another_fee_makes_a_version() {
         let paid = Decoded { pays: pays.to_vec(), ..payment(number, 1, 1) };
 
         model.accepted(0, paid.txid, Amount::from_notches(fee), 1, START_MS);
-        model.link_versions(&paid, [OutPoint { txid: Txid::default(), index: coin }].into());
+        model.payments.link_versions(&paid, [OutPoint { txid: Txid::default(), index: coin }].into());
         model.snapshot(START_MS).payments.pop().expect("it is shown").original
     };
 
@@ -320,11 +323,11 @@ fn a_payment_of_max_shows_its_amount() {
         let mut model = model();
         model.accepted(0, all.txid, Amount::from_notches(1), 1, START_MS);
         if is_told_first {
-            model.paid(all.txid, told.clone());
-            model.decoded(&all);
+            model.payments.paid(all.txid, told.clone());
+            model.payments.decoded(&all);
         } else {
-            model.decoded(&all);
-            model.paid(all.txid, told.clone());
+            model.payments.decoded(&all);
+            model.payments.paid(all.txid, told.clone());
         }
 
         assert_eq!(model.snapshot(START_MS).payments[0].amount, Some(Amount::from_notches(99)), "{is_told_first}");
