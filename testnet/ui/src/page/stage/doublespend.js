@@ -53,13 +53,13 @@ export class DoubleSpend {
         this.box.classList.toggle("attacked", Boolean(doubleSpend));
         if (!doubleSpend) return;
         const { attack, lanes } = doubleSpend;
-        const model = sizeOf(this.box).width;
-        const key = JSON.stringify([model, lanes, attack.fork_height, attack.coins]);
+        const space = sizeOf(this.box).width;
+        const key = JSON.stringify([space, lanes, attack.fork_height, attack.coins]);
         if (key === this.key) return;
         this.key = key;
 
-        this.isWide = model >= LEAST_WIDE;
-        this.layout = this.isWide ? { ...WIDE, width: Math.max(model, WIDE.width) } : NARROW;
+        this.isWide = space >= LEAST_WIDE;
+        this.layout = this.isWide ? { ...WIDE, width: Math.max(space, WIDE.width) } : NARROW;
         const { width, height, from, to, spread } = this.layout;
         /** Where the first block ends. */
         this.start = this.isWide ? to : from + BLOCK;
