@@ -159,6 +159,16 @@ pub fn save(layout: &Layout) -> Result<(), Error> {
     Client::of(layout)?.post::<Value>("/api/save", &(), CONTROL_LIMIT).map(drop)
 }
 
+/// The control room's answer to the report of an attack.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct AttackReply {
+    #[serde(flatten)]
+    pub pace: Pace,
+    /// Whether the user has asked to stop the attack.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_stop: bool,
+}
+
 /// Keeps its connection open between requests.
 pub struct Client {
     layout: Layout,
@@ -172,7 +182,7 @@ impl Client {
         Ok(Client { layout: layout.clone(), agent: agent(layout, &file), file })
     }
 
-    pub fn report_attack(&self, state: Option<&AttackState>) -> Result<Pace, Error> {
+    pub fn report_attack(&self, state: Option<&AttackState>) -> Result<AttackReply, Error> {
         self.post("/api/attack", &state, REPORT_LIMIT)
     }
 

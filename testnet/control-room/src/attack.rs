@@ -1,20 +1,20 @@
-//! The attack that the control room starts, and what becomes of one that was killed.
+//! Starts an attack, and follows and stops the one that runs, also if a terminal has started it.
 
 use std::fs::File;
 use std::process::{Child, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
+use tally_launch::until;
 use tally_net::files::{self, Error, Layout};
-use tally_net::network::Programs;
+use tally_net::network::{Clock, Programs};
 use tally_net::nodes::{end_attackers, end_child};
 use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
 use tally_process::threads;
 use tally_testnet_core::answer::Answer;
-use tally_testnet_core::attack::AttackState;
-use tally_testnet_core::languages::LocalizedMessage;
+use tally_testnet_core::attack::{AttackState, formula};
 use tally_testnet_core::refusal::Refusal;
 
 pub fn attack_runs() -> Error {
@@ -29,6 +29,8 @@ const NODE_LIMIT: Duration = Duration::from_secs(5);
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
+const POLL_EVERY: Duration = Duration::from_millis(20);
+
 const MAX_CONFIRMATIONS: u32 = 100;
 
 /// The attack that was started in the control room, at most one at a time. It runs as a process of its own,
@@ -36,19 +38,36 @@ const MAX_CONFIRMATIONS: u32 = 100;
 #[derive(Debug, Default)]
 pub struct AttackProcess {
     state: Mutex<ProcessState>,
-    /// While the last reported state is unfinished: when the attack was last seen running.
-    seen: Mutex<Option<Instant>>,
+    watched: Mutex<Option<WatchedAttack>>,
+}
+
+/// An attack that has reported its state, and will report again. Anybody may have started it.
+#[derive(Clone, Copy, Debug)]
+struct WatchedAttack {
+    started_ms: u64,
+    seen_running: Instant,
+    /// Then it only waits for a last Enter in its terminal.
+    is_finished: bool,
+    must_stop: bool,
 }
 
 #[derive(Debug, Default)]
 struct ProcessState {
     child: Option<Child>,
+    /// The first state of the child's attack, until it has reported one.
+    unreported: Option<AttackState>,
     /// Whether an attack was asked to stop, and still runs.
     stopping: bool,
     /// Whether the last attack ended by itself.
     over: bool,
     /// Whether the room closes, so that no attack may start any more.
     closed: bool,
+}
+
+impl ProcessState {
+    fn is_busy(&mut self) -> bool {
+        self.stopping || self.child.as_mut().is_some_and(|child| matches!(child.try_wait(), Ok(None)))
+    }
 }
 
 impl AttackProcess {
@@ -69,13 +88,15 @@ impl AttackProcess {
             let values = json!({ "high": MAX_CONFIRMATIONS, "confirmations": confirmations });
             return Err(Refusal::new("refusal.confirmations", values).into());
         }
+
         let mut state = lock(&self.state);
         if state.closed {
             return Err(layout.not_running());
         }
-        if state.child.is_some() || state.stopping {
+        if state.is_busy() {
             return Err(attack_runs());
         }
+
         let path = layout.attack_log();
         let log = File::create(&path).map_err(Error::file("write", &path))?;
         let errors = log.try_clone().map_err(Error::file("write", &path))?;
@@ -89,28 +110,80 @@ impl AttackProcess {
         command.stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0);
         let child = command.spawn().map_err(programs.testnet.start_error())?;
         let pid = child.id();
-        (state.child, state.over) = (Some(child), false);
+
+        let terms = formula::terms(share, confirmations, None);
+        state.unreported = Some(AttackState::new(terms, formula::probability(&terms), Clock::default().now_ms()));
+        state.child = Some(child);
+        state.over = false;
         Ok(Answer::Attack { pid })
     }
 
+    /// Fails while an attack runs. One that has reported its end gets a moment to stop its node.
+    pub fn require_no_attack(&self, layout: &Layout) -> Result<(), Error> {
+        let is_free = || !is_running(layout) && !lock(&self.state).is_busy();
+        until(NODE_LIMIT, POLL_EVERY, || (is_free() || self.watched().is_some()).then_some(()));
+
+        match self.watched() {
+            _ if is_free() => Ok(()),
+            Some(watched) if watched.is_finished => {
+                Err(Refusal::plain("refusal.attack-open").with_hint("hint.press-enter").with_code(1).into())
+            }
+            _ => Err(attack_runs()),
+        }
+    }
+
+    /// Stops the attack, whoever has started it.
     pub fn stop(&self, layout: &Layout) -> Result<Answer, Error> {
-        let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
-        let child = self.take().ok_or(Refusal::plain(nothing).with_code(1))?;
+        if lock(&self.state).is_busy() || self.watched().is_none() || !is_running(layout) {
+            return self.stop_own(layout);
+        }
+
+        // The process is not ours, so it gets no signal. The answer to its next report asks it to stop.
+        let pid = pid_of_attack(layout).unwrap_or_default();
+        if let Some(watched) = lock(&self.watched).as_mut() {
+            watched.must_stop = true;
+        }
+
+        let stopped = until(STOP_LIMIT, POLL_EVERY, || (!self.must_stop()).then_some(Answer::Attack { pid }));
+        stopped.ok_or_else(|| Refusal::plain("refusal.attack-hangs").with_hint("hint.interrupt").with_code(1).into())
+    }
+
+    /// Stops the attack only if the control room has started it.
+    pub fn stop_own(&self, layout: &Layout) -> Result<Answer, Error> {
+        let Some(child) = self.take() else {
+            if self.watched().is_some_and(|watched| !watched.is_finished) {
+                return Err(attack_runs());
+            }
+            let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
+            return Err(Refusal::plain(nothing).with_code(1).into());
+        };
+
         let pid = child.id();
         self.end(child, layout);
         Ok(Answer::Attack { pid })
     }
 
+    /// The last state of an attack that has ended before its first report. Pages would wait for that report forever.
+    pub fn take_unreported_end(&self, why: Value) -> Option<AttackState> {
+        let mut process = lock(&self.state);
+        if process.is_busy() {
+            return None;
+        }
+
+        let mut attack = process.unreported.take()?;
+        attack.end_early(why);
+        Some(attack)
+    }
+
     /// Notices the end of the attack. If it failed, returns the end of its log.
-    pub fn failure(&self, layout: &Layout) -> Option<LocalizedMessage> {
+    pub fn failure(&self, layout: &Layout) -> Option<String> {
         let mut state = lock(&self.state);
         let status = state.child.as_mut()?.try_wait().ok()??;
         (state.child, state.over) = (None, true);
         if status.success() {
             return None;
         }
-        let log = files::last_lines(&layout.attack_log(), 0, 2).join(" / ");
-        Some(LocalizedMessage::new("notice.attack-failed", json!({ "log": log })))
+        Some(files::last_lines(&layout.attack_log(), 0, 2).join(" / "))
     }
 
     /// Stops the attack, if one runs. No other can start after this.
@@ -136,27 +209,46 @@ impl AttackProcess {
         lock(&self.state).stopping = false;
     }
 
+    /// Call this with each state that an attack reports.
     pub fn watch(&self, state: &AttackState) {
-        *lock(&self.seen) = (!state.is_finished()).then(Instant::now);
+        lock(&self.state).unreported = None;
+
+        let mut watched = lock(&self.watched);
+        let reports_again = !state.is_finished() || state.waits_for_enter.is_some();
+        *watched = reports_again.then_some(WatchedAttack {
+            started_ms: state.started_ms,
+            seen_running: Instant::now(),
+            is_finished: state.is_finished(),
+            must_stop: watched.is_some_and(|before| before.must_stop && before.started_ms == state.started_ms),
+        });
     }
 
-    /// Returns whether an unfinished attack was watched.
+    fn watched(&self) -> Option<WatchedAttack> {
+        *lock(&self.watched)
+    }
+
+    pub fn must_stop(&self) -> bool {
+        self.watched().is_some_and(|watched| watched.must_stop)
+    }
+
+    /// Returns whether an attack was watched.
     pub fn stop_watching(&self) -> bool {
-        lock(&self.seen).take().is_some()
+        lock(&self.watched).take().is_some()
     }
 
     /// Whether the watched attack was killed. Then this also clears away its node.
     pub fn is_killed(&self, layout: &Layout) -> bool {
-        let mut seen = lock(&self.seen);
-        let Some(silence) = seen.map(|seen| seen.elapsed()).filter(|silence| *silence >= LOOK_EVERY) else {
+        let mut watched = lock(&self.watched);
+        let Some(watched) = watched.as_mut().filter(|watched| watched.seen_running.elapsed() >= LOOK_EVERY) else {
             return false;
         };
         if is_running(layout) {
-            *seen = Some(Instant::now());
+            watched.seen_running = Instant::now();
             return false;
         }
+
         // An attack that fails frees its lock just before it reports its end.
-        if silence < 2 * LOOK_EVERY {
+        if watched.seen_running.elapsed() < 2 * LOOK_EVERY {
             return false;
         }
         let layout = layout.clone();
@@ -170,6 +262,13 @@ impl AttackProcess {
 pub fn is_running(layout: &Layout) -> bool {
     let attackers = Layout::open(Some(&layout.attackers_dir()));
     attackers.is_ok_and(|attackers| attackers.is_locked().unwrap_or(true))
+}
+
+fn pid_of_attack(layout: &Layout) -> Option<u32> {
+    match Layout::open(Some(&layout.attackers_dir())).ok()?.lock(Duration::ZERO) {
+        Err(Error::InUse { pid, .. }) => pid,
+        _ => None,
+    }
 }
 
 /// Removes the unfinished record of a killed attack, and ends its node. Does nothing while an attack runs.

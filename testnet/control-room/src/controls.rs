@@ -24,8 +24,10 @@ use tally_stage::view_model::Parties;
 use tally_testnet_core::answer::{Answer, Verdict};
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::{Action, read_amount};
+use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 
+use crate::access::AttackReply;
 use crate::attack::{AttackProcess, attack_runs, is_running};
 use crate::bump::Bumper;
 use crate::class::Class;
@@ -137,30 +139,64 @@ impl Controls {
     }
 
     fn start_attack(&self, share: f64, confirmations: u32, steps: bool) -> Result<Answer, Error> {
+        self.attack.require_no_attack(&self.net.layout)?;
+
         // An attack is a race against the other miners.
-        if lock(&self.miner_speed).pace.speed <= 0.0 {
+        if self.speed() <= 0.0 {
             self.set_speed(1.0)?;
         }
         self.attack.start(&self.net.programs, &self.net.layout, share, confirmations, steps)
     }
 
     fn stop_attack(&self) -> Result<Answer, Error> {
-        let stopped = self.attack.stop(&self.net.layout)?;
-        self.forget_unfinished_attack();
-        Ok(stopped)
+        self.attack.stop(&self.net.layout).inspect(|_| self.show_stopped_attack())
     }
 
-    /// Shows the new state of an attack, no matter who started it, and returns the pace for its miner.
-    pub fn follow_attack(&self, state: Option<AttackState>) -> Pace {
+    /// A scene tidies up with this. Only the user may stop the attack of a terminal.
+    pub fn stop_own_attack(&self) -> Result<Answer, Error> {
+        self.attack.stop_own(&self.net.layout).inspect(|_| self.show_stopped_attack())
+    }
+
+    fn show_stopped_attack(&self) {
+        self.forget_unfinished_attack();
+        self.show_unreported_end(json!(LocalizedMessage::plain("story.stopped")));
+    }
+
+    /// Notices that an attack was killed or has failed. Returns a message about a failure. Call it regularly.
+    pub fn check_attack(&self) -> Option<LocalizedMessage> {
+        if self.attack.is_killed(&self.net.layout) {
+            self.forget_unfinished_attack();
+        }
+
+        let log = self.attack.failure(&self.net.layout)?;
+        self.show_unreported_end(json!(log.trim_start_matches("error: ").replace(" / hint: ", ". ")));
+        Some(LocalizedMessage::new("notice.attack-failed", json!({ "log": log })))
+    }
+
+    fn show_unreported_end(&self, why: Value) {
+        if let Some(state) = self.attack.take_unreported_end(why) {
+            self.show_attack(Some(state));
+        }
+    }
+
+    /// Shows the new state of an attack, no matter who started it.
+    pub fn follow_attack(&self, state: Option<AttackState>) -> AttackReply {
         if let Some(state) = state {
             self.attack.watch(&state);
             self.show_attack(Some(state));
         }
-        lock(&self.miner_speed).pace
+
+        let must_stop = self.attack.must_stop();
+        AttackReply { pace: lock(&self.miner_speed).pace, must_stop }
+    }
+
+    /// The speed that the user has chosen for all miners.
+    pub fn speed(&self) -> f64 {
+        lock(&self.miner_speed).pace.speed
     }
 
     /// A killed attack cannot report its end. The page would show it forever, and the phones would stay paused.
-    pub fn forget_unfinished_attack(&self) {
+    fn forget_unfinished_attack(&self) {
         if self.attack.stop_watching() {
             self.show_attack(None);
         }

@@ -156,11 +156,8 @@ impl ControlRoom {
             class.send_date();
         }
 
-        if controls.attack.is_killed(&controls.net.layout) {
-            controls.forget_unfinished_attack();
-        }
         let rush_hour_end = || controls.rush_hour.take_end().then(|| LocalizedMessage::plain("done.no-crowd"));
-        let said = controls.attack.failure(&controls.net.layout).or_else(rush_hour_end)?;
+        let said = controls.check_attack().or_else(rush_hour_end)?;
         let text = said.to_string();
         self.say(said);
         Some(text)

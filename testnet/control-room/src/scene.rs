@@ -69,7 +69,7 @@ impl Scene {
         let changes_links =
             matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Heal { .. } | Action::Partition { .. });
         if !changes_links && !matches!(action, Action::Speed { .. } | Action::Attack { .. }) {
-            return controls.run(action);
+            return if is_of_scene { run_for_scene(controls, action) } else { controls.run(action) };
         }
 
         let mut changes = lock(&self.changes);
@@ -94,8 +94,15 @@ impl Scene {
 
         for action in std::mem::take(&mut *changes).undo() {
             // The attack may be over already, and the room mends a link whose node does not answer.
-            let _ = controls.run(&action);
+            let _ = run_for_scene(controls, &action);
         }
+    }
+}
+
+fn run_for_scene(controls: &Controls, action: &Action) -> Result<Answer, Error> {
+    match action {
+        Action::StopAttack {} => controls.stop_own_attack(),
+        _ => controls.run(action),
     }
 }
 
@@ -146,7 +153,7 @@ struct Settings {
 
 impl Settings {
     fn of(controls: &Controls) -> Settings {
-        let speed = controls.follow_attack(None).speed;
+        let speed = controls.speed();
 
         let supervisor = controls.net.supervisor();
         let wiring = supervisor.wiring();

@@ -473,7 +473,7 @@ async fn attack(State(app): State<App>, request: Request) -> Response {
         return refusal(StatusCode::BAD_REQUEST, "expected the state of an attack, as JSON of at most 4 MiB", None, 2);
     };
     match tokio::task::spawn_blocking(move || controls.follow_attack(state)).await {
-        Ok(pace) => Json(pace).into_response(),
+        Ok(reply) => Json(reply).into_response(),
         Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
     }
 }

@@ -111,7 +111,7 @@ pub enum Action<Who = String> {
     },
     /// Lets the attack continue with its next phase.
     GoOn {},
-    /// Stops the attack that was started in the control room.
+    /// Stops the attack that runs.
     StopAttack {},
     /// Slows or pauses all miners, or lets them work at their full hash rates again.
     Speed {

@@ -52,14 +52,16 @@ const SCRIPTS: &[(&str, &str)] = &files![
     // Who waits for which block in a rush hour; the two histories of a double spend.
     "state/rush.js" "state/lanes.js"
 
-    // Blocks, the queue of a rush hour, and a block's content; the buttons.
-    "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/bar.js"
+    // Blocks, the queue of a rush hour, and a block's content; the text above them, and the buttons.
+    "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/headline.js" "stage/bar.js"
     // The choice of a fee, and "Pay more".
     "stage/fees.js"
     // Nodes: where they are, hundreds of them, a chosen one, cutting links.
     "stage/network.js" "stage/places.js" "stage/dots.js" "stage/chosen.js" "stage/knife.js"
     // What moves between nodes, and when it arrives; people in the network, and their money.
     "stage/pulses.js" "stage/arrivals.js" "stage/people.js" "stage/story.js"
+    // Where people stand beside their node.
+    "stage/spots.js"
     // Coins, an attacker, the coin that it spends twice, what that costs, and the last screen.
     "stage/coins.js" "stage/attacker.js" "stage/doublespend.js" "stage/bill.js" "stage/ending.js"
 
@@ -77,6 +79,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "course/missions.js"
     // Guided scenes, those that need a simulated network, and what a scene can use.
     "course/scenes/scenes.js" "course/scenes/lessons.js" "course/scenes/play.js"
+    // The scenes of the 51 % attack.
+    "course/scenes/attack.js"
     // The card that tells a scene, and the button that goes on.
     "course/scenes/card.js" "course/scenes/foot.js"
     // The pictures beside a question, and two figures.

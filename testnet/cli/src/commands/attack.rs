@@ -1,5 +1,6 @@
 //! `testnet attack`: the 51 % attack, on a network made for it or on a running one.
 
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
@@ -10,7 +11,7 @@ use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print
 use tally_process::lines::say;
 use tally_process::shell;
 use tally_room::access::Client;
-use tally_testnet_core::attack::{Terms, formula};
+use tally_testnet_core::attack::{AttackState, Terms, formula};
 use tally_testnet_core::state::Agreement;
 use tally_testnet_core::words::share_in;
 
@@ -120,16 +121,27 @@ fn on_running_network(
     require_one_chain(&layout)?;
 
     let room = Client::of(&layout).ok();
-    attack::run(AttackContext {
+    let must_stop = Cell::new(false);
+    let report = |state: Option<&AttackState>| {
+        let reply = room.as_ref().map(|room| room.report_attack(state)).transpose()?.unwrap_or_default();
+        must_stop.set(must_stop.get() || reply.must_stop);
+        Ok(reply.pace)
+    };
+
+    let outcome = attack::run(AttackContext {
         layout: &layout,
         programs,
         interrupts,
         screen,
-        look_after: &mut || Ok(()),
-        room: &|state| room.as_ref().map_or(Ok(Pace::default()), |room| room.report_attack(state)),
+        look_after: &mut || if must_stop.get() { Err(Error::Interrupted) } else { Ok(()) },
+        room: &report,
         terms,
         steps: args.steps,
-    })
+    });
+    if outcome.is_err() && must_stop.get() {
+        screen.tell("The attack was stopped on the page, or by `testnet stop-attack`.")?;
+    }
+    outcome
 }
 
 /// The honest miners must work on one chain. The race waits for nodes that will agree by themselves.

@@ -287,7 +287,7 @@ Examples:
     Upgrade(NodeArgs),
     /// Show a 51 % attack with real nodes and miners: a double spend of a confirmed payment
     Attack(AttackArgs),
-    /// Stop the attack that was started in the control room
+    /// Stop the attack that runs on the network
     #[command(after_help = "\
 Examples:
   testnet stop-attack")]

@@ -289,7 +289,7 @@ fn controls_need_the_token_and_our_own_page() {
     assert_eq!(fixture.answer(&foreign, "").0, 403);
     // The token is right, but there is nothing to stop.
     let (status, answer) = fixture.control(&stop);
-    assert_eq!((status, &answer["error"]), (409, &json!("no attack was started in the control room")));
+    assert_eq!((status, &answer["error"]), (409, &json!("no attack is running")));
     let ours = format!("{with}origin: http://{}\r\n", fixture.server.address());
     assert_eq!(fixture.post(&ours, &body).0, 409);
 }

@@ -36,7 +36,7 @@ pub struct AttackState {
     pub is_paused: bool,
     /// The next phase, if it waits for a lecturer on the page.
     pub waits_for: Option<Phase>,
-    /// The next phase, if it waits for a lecturer in a terminal.
+    /// The next phase, if it waits for a lecturer in a terminal. [`Phase::Done`] while that shows the last screen.
     pub waits_for_enter: Option<Phase>,
     #[serde(flatten)]
     pub terms: Terms,
@@ -272,7 +272,7 @@ impl AttackState {
 
     /// Whether the attack waits until somebody lets it continue. All miners pause in the meantime.
     pub fn is_waiting(&self) -> bool {
-        self.waits_for.is_some() || self.waits_for_enter.is_some()
+        !self.is_finished() && (self.waits_for.is_some() || self.waits_for_enter.is_some())
     }
 
     pub fn holds_miners(&self) -> bool {

@@ -228,11 +228,12 @@ fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [Strin
 }
 
 fn merchant(now: &AttackState) -> String {
-    let seen = format!("sees {} of {} confirmations", now.chains.confirmations, now.terms.confirmations);
+    let wanted = now.terms.confirmations;
     match (now.has_shipped(), now.chains.confirmations) {
         (true, 0) => "has shipped the goods, and the payment is gone".to_owned(),
         (true, seen) => format!("has shipped the goods, and sees {}", counted(seen, "confirmation")),
-        (false, _) => format!("{seen}; keeps the goods"),
+        (false, seen) if seen >= wanted => format!("sees {}; is ready to ship", counted(seen, "confirmation")),
+        (false, seen) => format!("sees {seen} of {wanted} confirmations; keeps the goods"),
     }
 }
 

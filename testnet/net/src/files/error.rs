@@ -207,9 +207,7 @@ impl Error {
                     "`testnet speed 1 --dir {dir}` ends a pause; if all hash rates are 0, run `testnet limit node-1 400k --dir {dir}`"
                 )
             }
-            Error::UnderAttack { .. } => {
-                "wait until it is over; `testnet stop-attack` ends one that was started in the control room".to_owned()
-            }
+            Error::UnderAttack { .. } => "wait until it is over, or end it with `testnet stop-attack`".to_owned(),
             Error::Web { .. } => "choose another --web ADDR, or --no-web".to_owned(),
             Error::NoControls { .. } => {
                 "stop it, and start it without --no-web; `testnet save` needs no running network".to_owned()

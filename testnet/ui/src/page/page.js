@@ -1,7 +1,7 @@
 // The page. It receives events, keeps their content (state.js), and lets each part redraw what changed, at most once in
 // each animation frame. It does not know where the events come from.
 
-import { byId, html, onceAFrame, setAttribute, setText } from "./common/dom.js";
+import { byId, onceAFrame, setAttribute, setText } from "./common/dom.js";
 import { Bar } from "./stage/bar.js";
 import { Breaking } from "./course/demos/breaking.js";
 import { Card } from "./course/scenes/card.js";
@@ -15,6 +15,7 @@ import { FeeChoice } from "./stage/fees.js";
 import { Foot } from "./course/scenes/foot.js";
 import { Hashing } from "./course/demos/hashing.js";
 import { drawHead, drawNews } from "./details/head.js";
+import { Headline } from "./stage/headline.js";
 import { Lecture } from "./course/lecture/lecture.js";
 import { keep, kept } from "./common/memory.js";
 import { Clock, Shares } from "./details/meters.js";
@@ -158,6 +159,7 @@ export class Page {
         this.controls = new Controls(model, source);
         /** Everything on the stage is drawn from this. @type {import("./state/show.js").Shown | null} */
         this.shown = null;
+        this.headline = new Headline(model);
         this.network = new Network(model, this.controls);
         this.pulses = new Pulses(this.network, model);
         this.opened = new Opened(model, source, (thing) => {
@@ -230,6 +232,8 @@ export class Page {
             if (event.type === "state") {
                 this.connected(true);
                 if (this.model.isElsewhere(event)) this.jump(event.time_ms);
+                // A network that was started again has forgotten what the scene waits for.
+                else if (this.model.opened && event.opened_ms !== this.model.opened) this.card.forget();
             }
             this.model.apply(event);
         }
@@ -303,6 +307,7 @@ export class Page {
 
     show(view) {
         this.view = view;
+        this.bar.open(null);
         this.redraw();
         this.lecture.draw();
         const { question, card } = this;
@@ -349,12 +354,12 @@ export class Page {
     draw() {
         const { model } = this;
         // Nothing is known before the first message.
-        if (!model.network) return this.speak(parts("sentence.looking"));
+        if (!model.network) return this.headline.write(parts("sentence.looking"));
         const is = (...names) => model.dirty.has("all") || names.some((name) => model.dirty.has(name));
         const isFirst = !this.shown;
         model.look();
         this.shown = show(model);
-        this.speak(document.body.dataset.connection === "lost" ? parts(this.why) : this.shown.sentence);
+        this.headline.write(document.body.dataset.connection === "lost" ? parts(this.why) : this.shown.sentence);
         document.body.classList.toggle("busy", model.moments.isFast);
         if (Boolean(this.shown.attacker) !== Boolean(this.network.enemy)) model.touch("places");
         this.network.enemy = this.shown.attacker;
@@ -396,26 +401,15 @@ export class Page {
     }
 
     drawStage(is) {
+        this.headline.draw();
         this.ending.draw(this.shown);
         if (is("shape", "blocks", "links", "attack", "speed", "nodes", "crowd", "payments"))
             this.chain.draw(this.shown);
         if (is("shape", "blocks", "attack", "payments", "wallets")) this.doubleSpend.draw(this.shown);
         if (is("payments", "blocks", "wallets", "nodes", "attack", "crowd")) this.story.draw(this.shown);
-        if (is("links", "speed", "condition", "crowd", "class")) this.bar.draw();
+        if (is("links", "speed", "crowd", "class")) this.bar.draw();
         if (is("crowd")) this.feeChoice.draw();
         this.opened.draw();
-    }
-
-    /** Writes the sentence. */
-    speak(sentence) {
-        const key = JSON.stringify(sentence);
-        if (key === this.said) return;
-        this.said = key;
-        byId("sentence").replaceChildren(
-            ...sentence.map(({ text, tone }) =>
-                html("span", { class: tone && tone !== "plain" ? `t-${tone}` : null }, text),
-            ),
-        );
     }
 
     drawDetails(is) {

@@ -49,13 +49,18 @@ export function looks(source, changed) {
     const languages = /** @type {HTMLSelectElement} */ (byId("language"));
     languages.value = language;
     languages.addEventListener("change", () => changeLanguage(source, languages.value));
+
+    for (const button of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("button.language"))) {
+        button.hidden = button.lang === language;
+        button.addEventListener("click", () => changeLanguage(source, button.lang));
+    }
 }
 
 /**
  * Loads the page again in another language.
  * @param {import("./page.js").Source} source
  */
-export async function changeLanguage(source, code) {
+async function changeLanguage(source, code) {
     await source.keep?.();
     choose(code);
 }

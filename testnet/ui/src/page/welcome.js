@@ -5,8 +5,7 @@ import { byId, html, setAttribute, setText, svg } from "./common/dom.js";
 import { person } from "./state/money.js";
 import { figureOf } from "./stage/people.js";
 import { coin } from "./course/scenes/sketch.js";
-import { changeLanguage } from "./views.js";
-import { language, say } from "./common/words.js";
+import { say } from "./common/words.js";
 
 /** Alice, four computers, and Bob. */
 const PLACES = [
@@ -60,10 +59,6 @@ export class Welcome {
         if (!model.source.isSimulated) setAttribute(byId("more-back"), "href", "#");
         byId("welcome-figure").append(picture());
         byId("more-scenes").append(...card.scenes.map(({ id, title }) => html("a", { href: `#scene=${id}` }, title)));
-        for (const button of byId("more-languages").querySelectorAll("button")) {
-            button.hidden = button.lang === language;
-            button.addEventListener("click", () => changeLanguage(model.source, button.lang));
-        }
     }
 
     /** Call this when the class has changed, and for the first picture. */

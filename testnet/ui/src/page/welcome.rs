@@ -48,12 +48,17 @@ fn more() -> Markup {
             }
             div.foot {
                 a #more-back .quiet href="#start" data-say="more.back" {}
-                span #more-languages {
-                    @for language in Language::all() {
-                        button.quiet type="button" lang=(language.code) { (language.say("language", &Value::Null)) }
-                    }
-                }
+                span #more-languages { (languages()) }
             }
+        }
+    }
+}
+
+/// A button for each language. The script hides that of the current one.
+pub fn languages() -> Markup {
+    html! {
+        @for language in Language::all() {
+            button.quiet.language type="button" lang=(language.code) { (language.say("language", &Value::Null)) }
         }
     }
 }

@@ -302,7 +302,7 @@ fn refusals_have_exit_codes_and_reasons() {
         (&["pay", "1", "--from", "eve"], 2, "there is no wallet \"eve\"; there are alice, bob, miner"),
         (&["pay", "1", "--to", "nobody"], 2, "error: "),
         (&["pay", "20000000"], 3, "error: "),
-        (&["stop-attack"], 1, "no attack was started in the control room"),
+        (&["stop-attack"], 1, "no attack is running"),
     ] {
         let (exit, stdout, stderr) = outcome(testnet(words).arg("--dir").arg(dir.path()));
         assert_eq!((exit, stdout.as_str()), (code, ""), "{words:?}: {stderr}");

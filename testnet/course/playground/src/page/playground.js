@@ -50,7 +50,7 @@ class Playground {
             this.look();
             this.follow();
         });
-        for (const id of ["scene", "again"]) byId(id).addEventListener("click", (event) => this.resume(event));
+        for (const id of ["scenes-menu", "again"]) byId(id).addEventListener("click", (event) => this.resume(event));
         document.addEventListener("visibilitychange", () => this.rest());
         // In the book, the reader scrolls past the playground.
         new IntersectionObserver(([entry]) => {

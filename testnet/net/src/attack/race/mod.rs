@@ -366,8 +366,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let reorg_depth = double_spent.then(|| longest_disconnected(&tips, state.fork_height.unwrap_or_default()));
         let verdict = state.conclude(&asked, reorg_depth, seconds, &self.params);
 
-        self.show()?;
-        self.wait_for_enter(Phase::Done)?;
+        self.show_last_screen()?;
 
         let state = self.state();
         Ok(Outcome { verdict, terms: state.terms, gave_up, shipped: state.has_shipped(), payment, conflict, asked })

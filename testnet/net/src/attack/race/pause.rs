@@ -114,8 +114,17 @@ impl Race<'_, '_> {
         self.poll_until(|race| Ok(race.reporter.pace.steps != before))
     }
 
+    /// In a lesson it stays until Enter. A page that is opened in the meantime shows it too.
+    pub(super) fn show_last_screen(&mut self) -> Result<(), Error> {
+        self.state_mut().waits_for_enter = self.context.screen.is_lesson().then_some(Phase::Done);
+        let shown = self.show().and_then(|()| self.wait_for_enter(Phase::Done));
+
+        self.state_mut().waits_for_enter = None;
+        shown.and(self.reporter.sync())
+    }
+
     /// Returns at once outside of a lesson.
-    pub(super) fn wait_for_enter(&mut self, next: Phase) -> Result<(), Error> {
+    fn wait_for_enter(&mut self, next: Phase) -> Result<(), Error> {
         let what = match next {
             Phase::Shipped => "Bob ships the goods",
             Phase::Publishing => "Alice publishes her chain",

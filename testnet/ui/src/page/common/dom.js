@@ -61,6 +61,18 @@ export function keepRows(rows, isKept) {
     }
 }
 
+/** Moves the focus to the first element that accepts it, if the one that had it is hidden now. */
+export function rescueFocus(/** @type {HTMLElement[]} */ ...elements) {
+    // A page in a frame must not take the keyboard from the page around it.
+    if (window.parent !== window && !document.hasFocus()) return;
+
+    for (const element of elements) {
+        const focused = document.activeElement;
+        if (focused !== document.body && focused.getClientRects().length > 0) return;
+        element.focus({ preventScroll: true });
+    }
+}
+
 /** The first and the last digits of a hash. All hashes of blocks start with zeros, so the end distinguishes them. */
 export const short = (hash) => (hash ? `${hash.slice(0, 6)}…${hash.slice(-6)}` : "–");
 

@@ -36,7 +36,7 @@ export class Controls {
         for (const element of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-control]")))
             element.classList.toggle("cannot", !this.can(element.dataset.control));
         // If time itself can be slowed and stopped, nobody needs to slow the miners.
-        if (source.pace) byId("speeds").classList.add("cannot");
+        if (source.pace) for (const id of ["speeds", "do-pause"]) byId(id).classList.add("cannot");
         this.links = new Links(model, this);
         byId("watching").hidden = this.allowed;
         document.body.classList.toggle("watching", !this.allowed);

@@ -3,7 +3,8 @@
 
 import { drawBill } from "../stage/bill.js";
 import { byId, html, setAttribute, setText, short } from "../common/dom.js";
-import { figure, fixed, say, told } from "../common/words.js";
+import { chanceInWords } from "../stage/headline.js";
+import { figure, say, told } from "../common/words.js";
 
 const PHASES = ["preparing", "paying", "mining", "shipped", "publishing", "done"];
 /** @type {Record<string, import("../common/words.js").Key>} */
@@ -106,12 +107,9 @@ export class Race {
     }
 }
 
-/** Small chances need more digits. */
 function inTheory(chance) {
     if (chance === null || chance === undefined) return "";
-    return say("race.theory", {
-        percent: chance >= 0.9995 ? "100 %" : `${fixed(100 * chance, chance < 0.01 ? 3 : 1)} %`,
-    });
+    return say("race.theory", { percent: chanceInWords(chance) });
 }
 
 /**

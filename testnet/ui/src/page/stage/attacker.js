@@ -2,13 +2,15 @@
 // Alice stands at it, and gets the goods from Bob. An eclipse surrounds its victim.
 
 import { setAttribute, svg } from "../common/dom.js";
-import { parcel, personAt, standing } from "./people.js";
+import { parcel, personAt } from "./people.js";
 import { say } from "../common/words.js";
 
 /** The attacker's node must be large enough for its text. */
 const LEAST_RADIUS = 80;
 /** The key of the attacker's place. */
 export const ATTACKER = "attacker";
+/** Half the width of the parcel. */
+export const GOODS = 22;
 /** The people of a double spend. */
 export const THIEF = "alice";
 export const MERCHANT = "bob";
@@ -44,7 +46,7 @@ export class Attacker {
         this.network = network;
         this.root = svg("g", {});
         this.siege = svg("circle", { class: "siege", hidden: "" });
-        this.goods = svg("g", { class: "goods", hidden: "" }, parcel(22), svg("title", {}, say("attacker.goods")));
+        this.goods = svg("g", { class: "goods", hidden: "" }, parcel(GOODS), svg("title", {}, say("attacker.goods")));
     }
 
     get radius() {
@@ -53,10 +55,10 @@ export class Attacker {
 
     /**
      * Alice stands beside her node, because the picture may be no higher than the node.
-     * @returns {import("./people.js").Spot}
+     * @returns {import("./spots.js").Spot}
      */
     get spot() {
-        return { size: 32, x: -this.radius - 30, y: -4, isLow: true };
+        return { size: 32, x: -this.radius - 38, y: -4, isNameAbove: true };
     }
 
     /** The space that it takes from the others. */
@@ -109,15 +111,12 @@ export class Attacker {
     }
 
     /**
-     * From the middle of their holder's node: below Alice, or to the left of Bob.
+     * From the middle of their holder's node: below Alice, or beside Bob.
      * @param {number | string} home
      */
     placeOfGoods(home) {
         const { network, spot } = this;
-        if (home === ATTACKER) return { x: spot.x, y: spot.y + spot.size + 20 };
-
-        const { size, x, y } = standing(network.size.isCrowd ? 0 : network.size.radius, network.isLow(home), 0);
-        return { x: x - size - 16, y: y + 10 };
+        return home === ATTACKER ? { x: spot.x, y: spot.y + spot.size + 20 } : network.merchantsGoods;
     }
 
     /** Lines to all nodes, unless there are too many. */
@@ -128,7 +127,7 @@ export class Attacker {
     }
 
     wall(x) {
-        const at = x - 2 * this.radius;
+        const at = x - 2.1 * this.radius;
         return [svg("line", { class: "wall", x1: at, x2: at, y1: 20, y2: this.network.view.height - 20 })];
     }
 

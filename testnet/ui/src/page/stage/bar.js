@@ -1,9 +1,16 @@
-// The bar at the bottom of the stage, with the actions that a lecturer needs most. Above it, a real network shows its
-// state, and the ways to the tour and the attack.
+// The row of buttons at the bottom of the stage. Three of them open a drawer above the row: the form for a payment, the
+// scenes, and everything else.
 
-import { byId, setAttribute, setText } from "../common/dom.js";
-import { MAJORITY, leftHalf } from "../course/scenes/scenes.js";
+import { byId, html, setAttribute, setText } from "../common/dom.js";
+import { ATTACK } from "../course/scenes/attack.js";
+import { leftHalf } from "../course/scenes/scenes.js";
 import { say } from "../common/words.js";
+
+/** @param {string} selector */
+const buttons = (selector) => /** @type {HTMLButtonElement[]} */ ([...byId("bar").querySelectorAll(selector)]);
+
+/** @param {HTMLElement} opener */
+const drawerOf = (opener) => byId(opener.getAttribute("aria-controls"));
 
 export class Bar {
     /**
@@ -14,35 +21,72 @@ export class Bar {
     constructor(model, controls, card) {
         this.model = model;
         this.controls = controls;
-        const click = (id, act) => byId(id).addEventListener("click", act);
-        click("do-pay", () => card.show(byId("pay").hidden ? "pay" : "scene"));
-        click("do-crowd", () => this.ask("crowd", { on: !model.crowd }));
-        click("do-split", () => this.ask("partition", { side: leftHalf(model) }));
-        click("do-heal", () => this.ask("heal"));
-        click("watch-tour", () => card.start("payment", "showing"));
-        click("do-scenes", () => card.menu());
-        this.speeds = /** @type {HTMLButtonElement[]} */ ([...document.querySelectorAll("#speeds button")]);
+        this.speeds = buttons("#speeds button");
+        this.openers = buttons("[aria-controls]");
+        /** The button whose drawer is open. @type {HTMLElement | null} */
+        this.opener = null;
+        /** The speed to which the miners return after a pause. */
+        this.lastSpeed = 1;
+
+        this.offerControls();
+        this.offerScenes(card);
+        this.offerDrawers();
+        for (const button of buttons("button:is([data-control], [data-scene]), #speeds button"))
+            button.disabled = !controls.allowed;
+    }
+
+    offerControls() {
+        const { model } = this;
+        byId("do-crowd").addEventListener("click", () => this.ask("crowd", { on: !model.crowd }));
+        byId("do-split").addEventListener("click", () => this.ask("partition", { side: leftHalf(model) }));
+        byId("do-heal").addEventListener("click", () => this.ask("heal"));
+
+        byId("do-pause").addEventListener("click", () =>
+            this.ask("speed", { factor: model.speed > 0 ? 0 : this.lastSpeed }),
+        );
         for (const button of this.speeds)
             button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
-        for (const id of ["do-pay", "do-crowd", "do-split", "do-heal", "watch-tour", "attack-share", "watch-attack"])
-            /** @type {HTMLButtonElement} */ (byId(id)).disabled = !controls.allowed;
-        for (const button of this.speeds) button.disabled = !controls.allowed;
-        this.offerAttack(card);
     }
 
     /** @param {import("../course/scenes/card.js").Card} card */
-    offerAttack(card) {
-        const button = byId("watch-attack");
-        const share = /** @type {HTMLSelectElement} */ (byId("attack-share"));
-        share.value = String(Math.round(100 * MAJORITY.share));
-        button.addEventListener("click", () => card.showAttack({ ...MAJORITY, share: Number(share.value) / 100 }));
+    offerScenes(card) {
+        byId("watch-tour").addEventListener("click", () => card.start("payment", "showing"));
+        byId("watch-attack").addEventListener("click", () => card.showAttack());
+        // A simulated network adds buttons of its own to the row.
+        if (this.model.source.isSimulated) setText(byId("watch-attack"), say("bar.attack"));
 
-        // A simulated network has its clock in the row above the bar, so a short form moves into the bar.
-        if (this.model.source.isSimulated) {
-            byId("do-scenes").before(byId("attack-choice"));
-            setText(button, say("bar.attack"));
-            share.previousElementSibling.classList.add("hidden");
+        for (const { id, title } of card.scenes.filter((scene) => scene.id !== ATTACK)) {
+            const button = html("button", { type: "button", "data-scene": id }, title);
+            button.addEventListener("click", () => card.start(id));
+            byId("scene-list").append(button);
         }
+        card.onStart = () => this.open(null);
+    }
+
+    offerDrawers() {
+        for (const opener of this.openers)
+            opener.addEventListener("click", () => this.open(opener === this.opener ? null : opener));
+
+        window.addEventListener("keydown", (event) => {
+            if (event.key !== "Escape") return;
+            this.opener?.focus();
+            this.open(null);
+        });
+    }
+
+    /**
+     * Opens the drawer of a button, and closes the others.
+     * @param {HTMLElement | null} opener
+     */
+    open(opener) {
+        this.opener = opener;
+        for (const one of this.openers) {
+            setAttribute(one, "aria-expanded", String(one === opener));
+            drawerOf(one).hidden = one !== opener;
+        }
+
+        // A drawer comes before the row, so Tab would not lead into it.
+        if (opener) drawerOf(opener).focus();
     }
 
     /** The bar shows only errors. The stage shows the effect of a successful action. */
@@ -51,19 +95,19 @@ export class Bar {
     }
 
     draw() {
-        const { condition } = this.model;
-        byId("live").hidden = condition.length === 0;
-        setText(byId("condition"), condition.map(({ said }) => say(said.key, said.values)).join(" "));
+        const { crowd, speed } = this.model;
 
         // A class refuses a rush hour.
         byId("do-crowd").hidden = Boolean(this.model.class);
-        setAttribute(byId("do-crowd"), "aria-pressed", String(Boolean(this.model.crowd)));
+        setText(byId("do-crowd"), crowd ? say("bar.crowd.end") : say("bar.crowd"));
 
         const links = [...this.model.links.values()];
         const isCut = links.some((link) => link.state === "cut");
         byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);
-        byId("do-split").hidden = isCut;
-        for (const button of this.speeds)
-            setAttribute(button, "aria-pressed", String(Number(button.value) === this.model.speed));
+        byId("do-split").hidden = isCut || links.length === 0;
+
+        if (speed > 0) this.lastSpeed = speed;
+        setText(byId("do-pause"), speed > 0 ? say("bar.pause-miners") : say("bar.resume"));
+        for (const button of this.speeds) setAttribute(button, "aria-pressed", String(Number(button.value) === speed));
     }
 }

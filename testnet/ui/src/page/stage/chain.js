@@ -10,15 +10,18 @@ import { Queue } from "./queue.js";
 import { say } from "../common/words.js";
 
 /** Sizes in the unit of the stage (see `sizeOf`). Three lanes need smaller blocks than two. */
-const ROOMY = { block: 96, gap: 26, lane: 134, top: 38, text: 40 };
-const TIGHT = { block: 78, gap: 22, lane: 94, top: 12, text: 34 };
+const ROOMY = { block: 120, gap: 24, lane: 138, top: 17 };
+const TIGHT = { block: 86, gap: 22, lane: 96, top: 7 };
 const HEIGHT = 292;
 /** The space for the text beside the newest blocks. */
-const LABELS = 360;
+const LABELS = 460;
 /** On a phone there is no space for text beside a single history. */
 const NARROW = 900;
 /** A block has room for so many letters, and for some more if they are narrower. */
-const LETTERS = { wide: 6, narrow: 9 };
+const LETTERS = { wide: 7, narrow: 9 };
+/** A block has a dot for each payment, in up to two rows. */
+const DOTS = { most: 10, inRow: 5, step: 20, radius: 8, y: 67 };
+const MIDDLE = ROOMY.block / 2;
 
 export class Chain {
     /**
@@ -71,7 +74,7 @@ export class Chain {
         setAttribute(this.drawing, "viewBox", `0 0 ${this.width} ${HEIGHT}`);
         const isNarrow = this.width < NARROW;
         const labels = model.crowd ? Queue.width(isNarrow) : isNarrow ? 210 : LABELS;
-        const columns = (size) => Math.max(2, Math.floor((this.width - labels + size.gap) / (size.block + size.gap)));
+        const columns = (size) => Math.max(1, Math.floor((this.width - labels + size.gap) / (size.block + size.gap)));
         const highest = highestShown(picture, columns(ROOMY));
         const lowest = Math.max(0, highest - columns(ROOMY));
         const placed = [...picture.places].map(([hash, place]) => ({ block: model.blocks.get(hash), ...place }));
@@ -133,10 +136,10 @@ export class Chain {
         );
         const miner = this.minerOf(block);
         setText(drawn.miner, clipped(miner, LETTERS.narrow));
-        setAttribute(drawn.miner, "textLength", miner.length > LETTERS.wide ? 84 : null);
+        setAttribute(drawn.miner, "textLength", miner.length > LETTERS.wide ? 104 : null);
         setAttribute(drawn.root, "data-tone", shown);
         const payments = Math.max(0, (block.transactions ?? 1) - 1);
-        setAttribute(drawn.coin, "hidden", payments > 0 ? null : "");
+        drawPayments(drawn.payments, payments);
         setAttribute(
             drawn.root,
             "aria-label",
@@ -158,19 +161,25 @@ export class Chain {
         const digits = String(block.height).length;
         const height = svg(
             "text",
-            { class: "height", x: 48, y: 56, "font-size": [40, 40, 40, 40, 36, 30][digits] ?? 28 },
+            { class: "height", x: MIDDLE, y: 41, "font-size": Math.min(38, 152 / digits) },
             String(block.height),
         );
-        const miner = svg("text", { class: "miner", x: 48, y: 82, "font-size": 21, lengthAdjust: "spacingAndGlyphs" });
-        const coin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
-        const inner = svg("g", {}, svg("rect", { class: "face", width: 96, height: 96, rx: 16 }), miner, height, coin);
+        const miner = svg("text", {
+            class: "miner",
+            x: MIDDLE,
+            y: 109,
+            "font-size": 22,
+            lengthAdjust: "spacingAndGlyphs",
+        });
+        const payments = svg("g", { class: "paid" });
+        const inner = svg("g", {}, face(), miner, height, payments);
         const root = svg(
             "g",
             { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
             path,
             inner,
         );
-        return { root, inner, link: path, coin, miner, key: "" };
+        return { root, inner, link: path, payments, miner, key: "" };
     }
 
     /**
@@ -178,10 +187,9 @@ export class Chain {
      * next block.
      */
     makeNext() {
-        this.nextText = svg("text", { class: "height", x: 48, y: 63, "font-size": 44 }, "?");
-        this.nextCoin = svg("circle", { class: "coin", cx: 92, cy: 5, r: 14 });
-        const face = svg("rect", { class: "face", width: 96, height: 96, rx: 16 });
-        this.next.append(svg("path", { class: "link", d: link(0, ROOMY) }), face, this.nextText, this.nextCoin);
+        this.nextText = svg("text", { class: "height", x: MIDDLE, y: 41, "font-size": 38 }, "?");
+        this.nextPayments = svg("g", { class: "paid" });
+        this.next.append(svg("path", { class: "link", d: link(0, ROOMY) }), face(), this.nextText, this.nextPayments);
     }
 
     drawNext(picture) {
@@ -196,12 +204,13 @@ export class Chain {
             this.queue.draw(picture, { x: this.right + this.size.gap, middle, isNarrow: this.width < NARROW });
             return;
         }
-        this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px)`;
+        const scale = this.size.block / ROOMY.block;
+        this.next.style.transform = `translate(${this.right + this.size.gap}px, ${this.y(place.lane)}px) scale(${scale})`;
         this.waiting = [...this.model.nodes.values()].reduce(
             (most, node) => Math.max(most, node.running ? node.mempool : 0),
             0,
         );
-        setAttribute(this.nextCoin, "hidden", this.waiting > 0 ? null : "");
+        drawPayments(this.nextPayments, this.waiting);
         setAttribute(this.next, "class", this.model.speed === 0 ? "next still" : "next");
         setText(this.nextText, this.model.speed === 0 ? "Ⅱ" : "?");
     }
@@ -292,6 +301,31 @@ function highestShown({ branches, places }, columns) {
     const tips = branches.map((branch) => branch.height);
     const highest = Math.max(0, ...tips);
     return places.size === 0 ? 0 : Math.min(highest, Math.min(...tips) + Math.floor(columns / 2));
+}
+
+const face = () => svg("rect", { class: "face", width: ROOMY.block, height: ROOMY.block, rx: 18 });
+
+/**
+ * Draws a dot for each payment of a block, or their number if they are too many.
+ * @param {SVGElement} group
+ * @param {number} count
+ */
+function drawPayments(group, count) {
+    if (group.dataset.count === String(count)) return;
+    group.dataset.count = String(count);
+
+    const dot = (/** @type {number} */ x, y = 0) => svg("circle", { cx: MIDDLE + x, cy: DOTS.y + y, r: DOTS.radius });
+    const row = (/** @type {number} */ length, y = 0) =>
+        Array.from({ length }, (_, index) => dot((index - (length - 1) / 2) * DOTS.step, y));
+
+    if (count > DOTS.most) {
+        const text = `×${count}`;
+        group.replaceChildren(dot(-8 * text.length - 2), svg("text", { x: MIDDLE + 10, y: DOTS.y + 8 }, text));
+    } else if (count > DOTS.inRow) {
+        group.replaceChildren(...row(DOTS.inRow, -DOTS.step / 2), ...row(count - DOTS.inRow, DOTS.step / 2));
+    } else {
+        group.replaceChildren(...row(count));
+    }
 }
 
 const laneOf = (picture, branch) => picture.places.get(branch.tip)?.lane ?? 0;

@@ -2,8 +2,8 @@
 // people and the buttons. moments.js decides how long it stays.
 
 import { drawBill } from "./bill.js";
-import { byId, setText } from "../common/dom.js";
-import { MAJORITY, MINORITY } from "../course/scenes/scenes.js";
+import { byId, rescueFocus, setText } from "../common/dom.js";
+import { MAJORITY, MINORITY } from "../course/scenes/attack.js";
 import { percent, say } from "../common/words.js";
 
 /**
@@ -26,24 +26,12 @@ export function summaryOf(attack, [honest, hers]) {
 /**
  * The same attack from the other side of one half.
  * @param {Record<string, any>} attack
- * @returns {import("../course/scenes/scenes.js").Terms}
+ * @returns {import("../course/scenes/attack.js").Terms}
  */
 const otherTerms = ({ share, confirmations }) => ({
     share: share > 0.5 ? MINORITY.share : MAJORITY.share,
     confirmations,
 });
-
-/** Moves the focus to the first element that accepts it, if the one that had it is hidden now. */
-function rescueFocus(/** @type {HTMLElement[]} */ ...elements) {
-    // A page in a frame must not take the keyboard from the page around it.
-    if (window.parent !== window && !document.hasFocus()) return;
-
-    for (const element of elements) {
-        const focused = document.activeElement;
-        if (focused !== document.body && focused.getClientRects().length > 0) return;
-        element.focus({ preventScroll: true });
-    }
-}
 
 export class Ending {
     /**
@@ -56,12 +44,25 @@ export class Ending {
         this.root = byId("ending");
         /** The record that is drawn. @type {Record<string, any> | null} */
         this.attack = null;
+        /** Why no other attack could follow this one. @type {{ attack: object, problem: string } | null} */
+        this.refusal = null;
 
         this.retry = /** @type {HTMLButtonElement} */ (byId("retry-attack"));
         this.retry.disabled = !model.source.allowed;
         this.retry.hidden = !model.source.allowed;
-        this.retry.addEventListener("click", () => card.showAttack(otherTerms(this.attack)));
+        this.retry.addEventListener("click", () => this.tryAgain());
         byId("leave-ending").addEventListener("click", () => model.leaveEnding());
+    }
+
+    /** If the next attack is refused, this screen stays, and shows the reason. */
+    async tryAgain() {
+        const { attack, card, model } = this;
+        const problem = await card.showAttack(otherTerms(attack));
+        if (!problem || model.lastAttackStart !== attack.started_ms) return;
+
+        card.close();
+        model.moments.end(attack, model.latest);
+        this.refusal = { attack, problem };
     }
 
     /** Does what the dark button says. Returns false if it is not shown: a scene has a button of its own. */
@@ -73,6 +74,7 @@ export class Ending {
 
     /** @param {import("../state/show.js").Shown} shown */
     draw({ ending, doubleSpend }) {
+        setText(byId("ending-problem"), ending && this.refusal?.attack === ending ? this.refusal.problem : "");
         if (ending === this.attack) return;
         this.attack = ending;
         this.root.hidden = !ending;

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::course;
+use super::{course, welcome};
 
 /// Alice's shares of the hash rate that the stage offers, in percent. The details accept any other.
 const SHARES: [u8; 8] = [10, 20, 30, 40, 51, 60, 75, 90];
@@ -10,7 +10,7 @@ const SHARES: [u8; 8] = [10, 20, 30, 40, 51, 60, 75, 90];
 pub fn content() -> Markup {
     html! {
         div #stage {
-            h1 #sentence aria-live="polite" data-say="sentence.looking" {}
+            (header())
             section #network .network data-say-label="stage.network" {
                 canvas #pulses aria-hidden="true" {}
                 p #chosen-node .hidden role="status" {}
@@ -19,20 +19,11 @@ pub fn content() -> Markup {
             section.money data-say-label="stage.people" {
                 ul #people .people {}
                 ul #transfers .transfers {}
-                div.card {
+                div #card .card hidden {
                     div #scene {}
-                    form #pay hidden {
-                        h2 data-say="bar.pay" {}
-                        fieldset.control {
-                            label { span data-say="pay.from" {} " " select #pay-from name="from" required {} }
-                            label { span data-say="pay.to" {} " " select #pay-to name="to" required {} }
-                            label #pay-address-label hidden { span data-say="pay.address" {} " " input name="address" autocomplete="off" spellcheck="false" size="20"; }
-                            label { "TALLY " input name="amount" inputmode="decimal" value="2.5" size="5" required; }
-                            label { span data-say="pay.through" {} " " select #pay-node name="node" {} }
-                            label #pay-fee-label hidden { span data-say="pay.fee" {} " " select #pay-fee name="fee_rate" disabled {} }
-                            button.primary type="submit" data-say="bar.pay" {}
-                        }
-                        output #pay-answer .answer {}
+                    label #attack-choice hidden {
+                        span data-say="bar.share" {}
+                        select #attack-share { @for share in SHARES { option value=(share) { (share) " %" } } }
                     }
                 }
             }
@@ -48,9 +39,23 @@ pub fn content() -> Markup {
                 }
             }
             div #more-row .row { (course::chosen_mission()) }
-            (bar())
+            div #bar { (pay_form()) (menus()) output #network-answer .answer {} (buttons()) }
             // It is at the top of the screen. But each block takes a press of Tab, so a keyboard reaches them last.
             section #chain .chain data-say-label="stage.chain" {}
+        }
+    }
+}
+
+fn header() -> Markup {
+    html! {
+        div #headline {
+            h1 #sentence aria-live="polite" data-say="sentence.looking" {}
+            p #subtitle { span #attack-odds {} " " span #condition {} span #invitation {} }
+            p #product {
+                b { "Tallystick" }
+                a #to-explorer target="_blank" rel="noopener" data-say="stage.explorer" hidden {}
+                a #scene-details href="#details" data-say="details.title" {}
+            }
         }
     }
 }
@@ -64,6 +69,7 @@ fn ending() -> Markup {
             p data-say="ending.lesson" {}
             p #ending-question data-say="scene.attack.ask" {}
             div #ending-buttons {
+                p #ending-problem .bad role="alert" {}
                 button #retry-attack type="button" {}
                 button #leave-ending .primary type="button" data-say="ending.leave" {}
             }
@@ -71,42 +77,58 @@ fn ending() -> Markup {
     }
 }
 
-fn attack() -> Markup {
+fn pay_form() -> Markup {
     html! {
-        span #attack-choice data-control="attack" {
-            label data-say-title="race.share" {
-                span data-say="bar.share" {}
-                select #attack-share { @for share in SHARES { option value=(share) { (share) " %" } } }
+        form #pay .drawer tabindex="-1" data-say-label="bar.pay" hidden {
+            fieldset.control {
+                label { span data-say="pay.from" {} " " select #pay-from name="from" required {} }
+                label { span data-say="pay.to" {} " " select #pay-to name="to" required {} }
+                label #pay-address-label hidden { span data-say="pay.address" {} " " input name="address" autocomplete="off" spellcheck="false" size="20"; }
+                label { "TALLY " input name="amount" inputmode="decimal" value="2.5" size="5" required; }
+                label { span data-say="pay.through" {} " " select #pay-node name="node" {} }
+                label #pay-fee-label hidden { span data-say="pay.fee" {} " " select #pay-fee name="fee_rate" disabled {} }
+                button.primary type="submit" data-say="bar.pay" {}
             }
-            button #watch-attack .primary type="button" data-say="welcome.attack" {}
+            output #pay-answer .answer {}
         }
     }
 }
 
-fn bar() -> Markup {
+fn menus() -> Markup {
     html! {
-        div #live hidden {
-            p #condition {}
+        div #scenes-menu .drawer tabindex="-1" role="group" data-say-label="scene.title" hidden {
             button #watch-tour type="button" data-control="pay" data-say="bar.tour" {}
-            (attack())
+            span #scene-list role="group" aria-labelledby="scene-list-title" { span #scene-list-title data-say="bar.quizzes" {} }
+            a #to-missions href="#missions" data-say="mission.title" hidden {}
         }
-        nav.actions data-say-label="bar.title" {
-            button #do-pay type="button" data-control="pay" data-say="bar.pay" {}
-            button #do-crowd type="button" data-control="crowd" aria-pressed="false" data-say="bar.crowd" {}
-            button #do-split type="button" data-control="partition" data-say="bar.split" {}
-            button #do-heal type="button" data-control="heal" data-say="bar.heal" hidden {}
-            button #do-scenes type="button" data-say="scene.title" {}
-            span #more-bar .more {}
-            output #network-answer .answer {}
-            span #speeds .speeds data-control="speed" role="group" data-say-label="bar.speed" {
-                span data-say="bar.miners" {}
-                button type="button" value="0" aria-pressed="false" data-say="bar.pause" {}
+        div #more-menu .drawer tabindex="-1" role="group" data-say-label="more.title" hidden {
+            span #speeds .speeds data-control="speed" role="group" aria-labelledby="speeds-title" {
+                span #speeds-title data-say="bar.speed" {}
                 button type="button" value="0.25" aria-pressed="false" { "¼×" }
                 button type="button" value="1" aria-pressed="true" { "1×" }
             }
-            a #to-missions href="#missions" data-say="mission.title" hidden {}
             a #to-details href="#details" data-say="details.title" {}
-            a #to-more href="#more" data-say="more.title" {}
+            a href="#lecture" data-say="more.lecture" {}
+            a #to-more href="#more" data-say="bar.overview" {}
+            (welcome::languages())
+        }
+    }
+}
+
+/// The buttons on the left change the network, and those on the right open something.
+fn buttons() -> Markup {
+    html! {
+        nav.actions data-say-label="bar.title" {
+            button #do-pay type="button" data-control="pay" aria-controls="pay" aria-expanded="false" data-say="bar.pay" {}
+            button #do-crowd type="button" data-control="crowd" data-say="bar.crowd" data-say-title="bar.crowd.about" {}
+            button #do-split type="button" data-control="partition" data-say="bar.split" {}
+            button #do-heal type="button" data-control="heal" data-say="bar.heal" hidden {}
+            button #do-pause type="button" data-control="speed" data-say="bar.pause-miners" {}
+            span #more-bar .more {}
+            span.gap {}
+            button #do-scenes type="button" aria-controls="scenes-menu" aria-expanded="false" data-say="scene.title" {}
+            button #do-more type="button" aria-controls="more-menu" aria-expanded="false" data-say="more.title" {}
+            button #watch-attack .primary type="button" data-control="attack" data-say="welcome.attack" {}
         }
     }
 }

@@ -3,13 +3,14 @@
 // pulses.js. A network of hundreds has dots instead of circles (dots.js).
 
 import { Arrivals } from "./arrivals.js";
-import { ATTACKER, Attacker } from "./attacker.js";
+import { ATTACKER, Attacker, GOODS, MERCHANT } from "./attacker.js";
 import { Chosen } from "./chosen.js";
 import { Dots } from "./dots.js";
 import { byId, mark, setAttribute, setText, sizeOf, svg } from "../common/dom.js";
 import { Knife } from "./knife.js";
-import { clipped, disc, feast, halfWidth, inset, nameTag, personAt, standing } from "./people.js";
+import { clipped, disc, feast, halfWidth, hasNameTag, inset, nameTag, personAt } from "./people.js";
 import { fromLeft, layout } from "./places.js";
+import { Spots } from "./spots.js";
 import { linkKey } from "../state/state.js";
 import { say } from "../common/words.js";
 
@@ -35,6 +36,8 @@ export class Network {
         this.size = { radius: 74, isCrowd: false, places: new Map(), names: [] };
         /** The attacker beside the nodes. @type {import("./attacker.js").Enemy | null} */
         this.enemy = null;
+        /** Where Bob keeps the goods, from the middle of his node. */
+        this.merchantsGoods = { x: 0, y: 0 };
         /** Called when the places changed. */
         this.onFit = () => {};
         this.arrivals = new Arrivals();
@@ -88,6 +91,8 @@ export class Network {
         const all = fromLeft(model);
         this.size = this.layOut(all);
         const { isCrowd } = this.size;
+        const lines = [...model.links.values()].map(({ a, b }) => [this.place(a), this.place(b)]);
+        this.spots = new Spots(this.size, lines, view);
         // Nodes that run elsewhere choose their peers themselves. Links that they do not use are hidden.
         setAttribute(
             this.drawing,
@@ -185,7 +190,7 @@ export class Network {
         const height = svg("text", { class: "height", "font-size": 24, y: 34 });
         const title = svg("title");
         const guests = svg("g", { class: "guests" });
-        const inside = node.phone ? this.owner(node) : [number, height, ...this.people(node.index, radius)];
+        const inside = node.phone ? this.owner(node) : [number, height, ...this.people(node.index)];
         const root = svg(
             "g",
             { "data-node": node.name, transform: `translate(${x} ${y})` },
@@ -214,9 +219,24 @@ export class Network {
     }
 
     /** The people at a node. An attacker stands at her own one. */
-    people(index, radius) {
+    people(index) {
+        const { radius, isCrowd } = this.size;
+        const size = radius >= 60 ? 32 : 24;
         const here = this.model.peopleAt(index).filter(({ name }) => name !== this.enemy?.owner);
-        return here.map(({ name }, place) => personAt(name, standing(radius, this.isLow(index), place), place === 0));
+
+        return here.map(({ name }, order) => {
+            const hasName = hasNameTag(name) && (!isCrowd || order === 0);
+            const spot = isCrowd
+                ? { size, x: order * size * 2.1, y: 0, isNameAbove: this.isLow(index) }
+                : this.spots.take(this.place(index), { size, hasName });
+
+            if (name === MERCHANT && this.enemy) {
+                this.merchantsGoods = isCrowd
+                    ? { x: -size - 16, y: 10 }
+                    : this.spots.take(this.place(index), { size: GOODS + 4, near: spot });
+            }
+            return personAt(name, spot, hasName);
+        });
     }
 
     /** In a crowd, people are drawn over their nodes, and have the colour of the node around them. */
@@ -224,7 +244,7 @@ export class Network {
         const homes = [...new Set(this.model.wallets.map((wallet) => wallet.node))];
         this.homes = homes.map((index) => {
             const { x, y } = this.place(index);
-            return { index, root: svg("g", { transform: `translate(${x} ${y})` }, ...this.people(index, 0)) };
+            return { index, root: svg("g", { transform: `translate(${x} ${y})` }, ...this.people(index)) };
         });
         return this.homes.map(({ root }) => root);
     }

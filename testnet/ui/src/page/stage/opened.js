@@ -79,8 +79,8 @@ export class Opened {
 
     /** The address of a page in the explorer of a running node. Simulated nodes have none. */
     explorer(path) {
-        const node = this.model.running.find((one) => one.web);
-        return node ? `${node.web}/${path}` : null;
+        const { explorer } = this.model;
+        return explorer && `${explorer}${path}`;
     }
 
     block(block) {

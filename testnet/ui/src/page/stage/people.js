@@ -49,32 +49,21 @@ export function parcel(half) {
     );
 }
 
-/** @typedef {{ size: number, x: number, y: number, isLow: boolean }} Spot The name is above a person who is low. */
+/** Whether the picture shows this person's name. Others have their initial. @param {string} name */
+export const hasNameTag = (name) => HEROES.includes(name);
 
 /**
- * Where somebody stands at a node, from its middle: on the side that has room for a name.
- * @param {number} radius The node's.
- * @param {boolean} isLow Whether the node is in the lower half.
- * @param {number} place Among the people of this node.
- * @returns {Spot}
- */
-export function standing(radius, isLow, place) {
-    const size = radius >= 60 ? 32 : 21;
-    return { size, x: -radius * 0.9 + place * size * 2.1, y: radius * (isLow ? -0.85 : 0.85), isLow };
-}
-
-/**
- * Somebody at their node.
+ * Somebody at their node, who looks at it.
  * @param {string} name
- * @param {Spot} spot
- * @param {boolean} hasTag Whether there is room for a name.
+ * @param {import("./spots.js").Spot} spot
+ * @param {boolean} hasTag
  */
-export function personAt(name, { size, x, y, isLow }, hasTag) {
+export function personAt(name, { size, x, y, isNameAbove }, hasTag) {
     const font = size * 0.9;
-    const tag = hasTag && HEROES.includes(name) ? [nameTag(person(name), font, isLow ? -size - 10 : size + font)] : [];
+    const tag = hasTag ? [nameTag(person(name), font, isNameAbove ? -size - 10 : size + font)] : [];
     const parts = [
         svg("circle", { class: "rim", r: size + 2 }),
-        figureOf(name, size, [1, isLow ? 0.5 : -0.5]),
+        figureOf(name, size, [x > 0 ? -1 : 1, -0.5 * Math.sign(y)]),
         ...tag,
         svg("title", {}, person(name)),
     ];

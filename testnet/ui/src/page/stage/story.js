@@ -55,7 +55,7 @@ export class Story {
                 { "data-person": wallet.name },
                 face,
                 html("span", { class: "name" }, person(wallet.name), node),
-                sum,
+                html("span", { class: "balance" }, sum, " ", html("small", {}, "TALLY")),
                 coins,
             );
             // A mark that ended would begin again whenever the people are shown again.

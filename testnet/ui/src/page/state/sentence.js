@@ -43,9 +43,7 @@ export function sentence(model, picture) {
 }
 
 function duringAttack(attack) {
-    if (attack.waits_for_enter) return waitingForEnter(attack.waits_for_enter);
-
-    switch (attack.waits_for) {
+    switch (attack.waits_for ?? attack.waits_for_enter) {
         case "paying":
             return parts("sentence.attack.pays");
         case "shipped":
@@ -63,12 +61,6 @@ function duringAttack(attack) {
         default:
             return parts("sentence.attack.mines");
     }
-}
-
-/** @param {string} phase The one that a terminal is about to begin. */
-function waitingForEnter(phase) {
-    if (phase === "paying") return parts("sentence.enter.paying");
-    return phase === "shipped" ? parts("sentence.enter.shipped") : parts("sentence.enter.publishing");
 }
 
 function afterAttack(attack) {

@@ -7,7 +7,7 @@ import { currentPayments } from "./money.js";
 import { sentence } from "./sentence.js";
 
 /** There is space for this many payments. */
-const PAYMENTS = 2;
+const PAYMENTS = 3;
 
 /**
  * @typedef {import("./histories.js").Picture & {
@@ -29,7 +29,7 @@ const PAYMENTS = 2;
 export function show(model) {
     const { picture, moments } = model;
     const told = currentPayments(model).filter((payment) => !model.isScene || model.isOurs(payment));
-    const attack = model.attack && model.attack.phase !== "done" ? model.attack : moments.ending;
+    const attack = model.runningAttack ?? moments.ending;
     return {
         ...picture,
         sentence: sentence(model, picture),

@@ -65,6 +65,8 @@ export class ViewModel {
         this.picture = null;
         /** The record of the current attack, or of the last one. */
         this.attack = null;
+        /** When that attack began. This stays if a killed attack leaves no record. @type {number | null} */
+        this.lastAttackStart = null;
         this.reset({});
     }
 
@@ -121,6 +123,7 @@ export class ViewModel {
     /** Forgets news from a future that has not happened yet. */
     forgetAfter(ms) {
         this.latest = ms;
+        this.lastAttackStart = null;
         this.news = this.news.filter((one) => one.ms <= ms);
         for (const [id, way] of this.ways) if (way.steps.some((step) => step.ms > ms)) this.ways.delete(id);
         this.moments.forget();
@@ -242,7 +245,18 @@ export class ViewModel {
         return [...this.nodes.values()].filter((node) => node.running);
     }
 
-    /** Those of them that tell which payments they have. Phones do not. */
+    /** The address of a node's explorer, with a slash at its end. @returns {string | null} */
+    get explorer() {
+        const node = this.running.find((one) => one.web && one.answers !== false);
+        return node ? `${node.web}/` : null;
+    }
+
+    /** The record of the 51 % attack, unless it is over. @returns {Record<string, any> | null} */
+    get runningAttack() {
+        return this.attack?.phase === "done" ? null : this.attack;
+    }
+
+    /** The running nodes that tell which payments they have. Phones do not. */
     get tellers() {
         return this.running.filter((node) => !node.phone);
     }
@@ -475,14 +489,17 @@ export class ViewModel {
         this.attack = attack;
         this.touch("attack");
         if (!attack) return;
+        this.lastAttackStart = attack.started_ms;
 
         // If the race goes on, she has lost her lead at the last moment, and her blocks are still secret.
         if (!attack.waits_for && !attack.is_paused) this.published = null;
 
         // The last record of an interrupted attack may follow one that does not tell about the payment yet.
         const wasOpen = before && (before.phase !== "done" || this.moments.attack?.attack === before);
-        if (isNews && wasOpen && attack.phase === "done" && attack.started_ms !== this.oldAttack)
-            this.moments.end(attack, this.latest);
+        const hasEnded = isNews && wasOpen && attack.phase === "done" && attack.started_ms !== this.oldAttack;
+        // While a terminal shows the last screen, a page that has just been opened shows it too.
+        const isStillShown = attack.waits_for_enter === "done" && before?.started_ms !== attack.started_ms;
+        if (hasEnded || isStillShown) this.moments.end(attack, this.latest);
 
         for (const block of attack.blocks ?? []) {
             const known = this.blocks.get(block.hash);

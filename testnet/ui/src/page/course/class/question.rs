@@ -16,9 +16,9 @@ pub fn content() -> Markup {
         div #foot .foot hidden {
             button #close-scene .quiet type="button" data-say="scene.end" {}
             button #again .quiet type="button" data-say="scene.again" hidden {}
-            a #scene-details .quiet href="#details" data-say="details.title" {}
             div #voters aria-hidden="true" {}
             p #voted {}
+            p #awaited role="status" {}
             button #go .go type="button" aria-keyshortcuts="PageDown" hidden {}
         }
     }

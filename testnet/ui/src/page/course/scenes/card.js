@@ -1,17 +1,16 @@
-// The card beside the people. It shows the choice of scenes, what a scene tells, or the form for a payment. It also
-// starts and ends the scenes.
+// The card below the people. It shows what a scene tells, and starts and ends the scenes.
 
-import { byId, html, onceAFrame, setAttribute, setText, shrink } from "../../common/dom.js";
+import { ATTACK } from "./attack.js";
+import { byId, html, onceAFrame, rescueFocus, setAttribute, setText, shrink } from "../../common/dom.js";
+import { reply } from "../../details/controls.js";
 import { Histogram } from "../../details/meters.js";
-import { Play, repair } from "./play.js";
+import { Play, isStillRunning, repair } from "./play.js";
 import { Question } from "../class/question.js";
 import { scenesFor } from "./scenes.js";
 import { Signals } from "./signals.js";
 import { Spread } from "./spread.js";
 import { refusal, say } from "../../common/words.js";
 
-/** This scene has a button of its own. It also continues an attack that was started elsewhere. */
-const ATTACK = "attack";
 /** The figures of scenes, by the part of the state that they show. */
 const CHARTS = { intervals: Histogram, spread: Spread, newRules: Signals };
 
@@ -41,6 +40,10 @@ export class Card {
         this.isOver = false;
         /** The text of the button for which the scene waits. @type {string | null} */
         this.label = null;
+        /** In the place of that button: what the scene waits for outside of the page. */
+        this.note = "";
+        /** When the attack began that this page has left or is stopping. @type {number | undefined} */
+        this.left = undefined;
         /** Whether the scene itself starts another network, which ends other scenes. */
         this.isMoving = false;
         this.scenes = scenesFor(this.source, can);
@@ -50,8 +53,10 @@ export class Card {
         this.chart = null;
         /** Called when the button that goes on may have another text. */
         this.onChange = () => {};
+        /** Called when a scene begins. */
+        this.onStart = () => {};
         this.build();
-        this.menu();
+        this.close();
     }
 
     /** All parts stay in the page, so that the focus does, and screen readers hear what changes. */
@@ -59,42 +64,35 @@ export class Card {
         this.title = html("h2", { tabindex: -1 });
         this.said = html("p", { id: "said", role: "status" });
         this.problem = html("p", { class: "bad", role: "alert" });
-        const listed = this.scenes.filter(({ id }) => id !== ATTACK);
-        const buttons = listed.map((scene) => {
-            const button = /** @type {HTMLButtonElement} */ (
-                html("button", { type: "button", "data-scene": scene.id }, scene.title)
-            );
-            button.disabled = !this.source.allowed;
-            button.addEventListener("click", () => this.start(scene.id));
-            return button;
-        });
-        this.list = html("div", { class: "menu" }, ...buttons);
         const charts = Object.values(this.charts).map((chart) => chart.drawing);
-        this.box.replaceChildren(this.title, this.list, this.said, ...charts, this.problem);
+        this.box.replaceChildren(this.title, this.said, ...charts, this.problem);
         this.keepInSight(this.box.closest(".money"));
+
+        this.shares = /** @type {HTMLSelectElement} */ (byId("attack-share"));
+        this.shares.addEventListener("keydown", (event) => {
+            if (event.key !== "Enter") return;
+            event.preventDefault();
+            byId("go").focus();
+            this.forward();
+        });
     }
 
-    /** Payments and people give way to the card, and then its text gets smaller. */
+    /** Payments give way to the balances and the card, and then the card's text gets smaller. */
     keepInSight(column) {
-        const fit = () => shrink(column, [this.box.parentElement]);
+        const fit = () => shrink(column, [column, byId("card")]);
         new ResizeObserver(fit).observe(column);
         let before = "";
         const follow = onceAFrame(() => {
             // Amounts and heights change all the time, and need the same space.
-            const now = `${this.box.hidden}${column.textContent.replace(/\d/g, "0")}`;
+            const now = `${byId("attack-choice").hidden}${column.textContent.replace(/\d/g, "0")}`;
             if (now !== before) fit();
             before = now;
         });
         new MutationObserver(follow).observe(column, { subtree: true, childList: true, attributeFilter: ["hidden"] });
     }
 
-    /** Shows the scene, or the form for a payment. */
-    show(what) {
-        byId("pay").hidden = what !== "pay";
-        this.box.hidden = what === "pay";
-    }
-
-    menu() {
+    /** Returns to the stage without a scene. */
+    close() {
         if (this.play) this.report(false);
         this.leave();
         this.enter(null);
@@ -111,25 +109,24 @@ export class Card {
         this.isOver = false;
         setText(this.title, scene?.title ?? say("scene.title"));
         setText(this.problem, "");
-        this.list.hidden = scene !== null;
+        byId("card").hidden = !scene;
         this.tell(scene ? say("scene.starts") : "", null);
-        this.show("scene");
         setAttribute(document.body, "data-scene", scene?.id ?? null);
         this.offer(null);
     }
 
     leave() {
-        if (this.play) this.question.close();
+        if (this.play && this.question.asked?.scene) this.question.close();
         this.play?.leave();
         this.play = null;
         this.model.setScene(false);
     }
 
     /**
-     * Starts a scene.
+     * Plays a scene. Returns why it failed, if it did.
      * @param {string} id
      * @param {"asking" | "showing" | "joining"} [how] Showing asks no question. Joining continues an attack that runs.
-     * @param {import("./scenes.js").Terms | null} [terms] For an attack, in place of the scene's own.
+     * @param {import("./attack.js").Terms | null} [terms] For an attack, in place of the scene's own.
      */
     async start(id, how = "asking", terms = null) {
         const isJoined = how === "joining";
@@ -139,9 +136,13 @@ export class Card {
         const play = new Play(this, this.model, this.source);
         play.asks = how === "asking";
         play.terms = terms;
+        play.followsAttack = isJoined;
         this.play = play;
+        this.onStart();
         this.enter(scene);
-        this.title.focus({ preventScroll: true });
+        if (isJoined) rescueFocus(this.title);
+        else this.title.focus({ preventScroll: true });
+
         const problem = await play.run(async () => {
             if (this.source.setScene) await this.report(true);
             play.check();
@@ -153,7 +154,12 @@ export class Card {
             this.model.question = scene.title;
             await scene.play(play, isJoined);
         });
-        if (play === this.play) this.finish(problem);
+        if (play !== this.play) return null;
+
+        this.finish(problem);
+        // An attack from elsewhere has prevented the scene.
+        if (problem && !isJoined && !this.source.isSimulated) this.rejoin(problem);
+        return problem;
     }
 
     /**
@@ -165,9 +171,16 @@ export class Card {
         const { ending, endedAt } = moments;
         // Without a question, the scene is done. The attack's last screen outlives it, and has buttons of its own.
         if (ending && !this.isAsking) {
-            this.menu();
+            this.close();
             moments.end(ending, endedAt);
-            byId("ending").focus({ preventScroll: true });
+            rescueFocus(byId("ending"));
+            return;
+        }
+
+        // A page that only watches has no button to go on with.
+        if (!this.source.allowed) {
+            this.close();
+            if (this.model.attack) moments.end(this.model.attack, endedAt);
             return;
         }
 
@@ -180,12 +193,12 @@ export class Card {
 
     /**
      * Steps through an attack, without a question.
-     * @param {import("./scenes.js").Terms} terms
+     * @param {import("./attack.js").Terms | null} [terms] Without them, the user chooses Alice's share.
      */
-    showAttack(terms) {
+    showAttack(terms = null) {
         // A playground may be paused.
         this.source.pace?.(1);
-        this.start(ATTACK, "showing", terms);
+        return this.start(ATTACK, "showing", terms);
     }
 
     /** Starts another network for the scene. */
@@ -203,7 +216,8 @@ export class Card {
         const name = sceneIn(address);
         if (!name || !this.source.allowed) return;
         if (this.scenes.some((scene) => scene.id === name)) this.start(name);
-        else setText(this.problem, say("scene.unknown", { name }));
+        else if (this.scene) setText(this.problem, say("scene.unknown", { name }));
+        else reply(byId("network-answer"), say("scene.unknown", { name }), "bad");
     }
 
     /**
@@ -212,9 +226,8 @@ export class Card {
      */
     resume(address) {
         const { left } = Question;
-        const { attack } = this.model;
         const scene = this.scenes.find(({ id }) => id === (sceneIn(address) ?? left?.scene));
-        const goesOn = this.source.allowed && attack && attack.phase !== "done" && scene?.needs.includes("go_on");
+        const goesOn = this.source.allowed && this.model.runningAttack && scene?.needs.includes("go_on");
         if (goesOn) this.start(scene.id, "joining");
         if (left) this.question.adopt(left);
         if (!goesOn || left?.scene !== scene.id) this.question.close();
@@ -226,23 +239,41 @@ export class Card {
      * yet.
      */
     forget() {
-        if (this.scene && !this.isMoving) this.menu();
+        if (this.scene && !this.isMoving) this.close();
     }
 
-    /** Ends the scene, undoes its changes, and shows the choice of scenes. */
-    async end() {
-        this.left = this.model.attack?.started_ms;
-        // The scene may have ended in a hurry.
-        if (this.play.times !== 1) this.source.pace?.(1);
-
+    /**
+     * Ends the scene, and undoes its changes.
+     * @param {boolean} [isWanted] Whether the user has pressed "End". Only that stops the attack of a terminal.
+     */
+    async end(isWanted = false) {
         const { model, source } = this;
-        // The attack ends for all pages, also if this scene has only joined it.
-        const isAttacking = this.scene.needs.includes("go_on") && model.attack && model.attack.phase !== "done";
-        if (source.setScene && isAttacking) source.control("stop_attack", {}, true);
+        this.left = model.attack?.started_ms;
+        // The scene may have ended in a hurry.
+        if (this.play.times !== 1) source.pace?.(1);
 
-        this.menu();
-        this.title.focus({ preventScroll: true });
-        if (!source.setScene) await repair(model, source);
+        // The attack ends for all pages, also if this scene has only joined it.
+        const mustStop = source.allowed && model.runningAttack && !source.isSimulated;
+        const stopped = mustStop ? source.control("stop_attack", {}, !isWanted) : null;
+
+        const opener = byId(this.scene.id === ATTACK ? "watch-attack" : "do-scenes");
+        this.close();
+        rescueFocus(opener);
+
+        const answer = await stopped;
+        if (answer && isStillRunning(answer)) this.rejoin(isWanted ? refusal(answer) : "");
+        else if (!source.setScene) await repair(model, source);
+    }
+
+    /**
+     * Returns to an attack that goes on.
+     * @param {string} problem
+     */
+    rejoin(problem) {
+        if (!this.model.runningAttack) return;
+        this.left = undefined;
+        this.start(ATTACK, "joining");
+        setText(this.problem, problem);
     }
 
     /** Does what the scene waits for. Returns false if no scene plays, or if it is at its end. */
@@ -301,18 +332,39 @@ export class Card {
     }
 
     /** Shows the button that goes on, or hides it. */
-    offer(text) {
+    offer(text, note = "") {
         this.label = text;
+        this.note = note;
+        byId("attack-choice").hidden = true;
         this.onChange();
+    }
+
+    /**
+     * Shows the list of Alice's shares until the scene goes on. Enter accepts the usual one.
+     * @param {number} usual
+     */
+    offerShares(usual) {
+        this.shares.value = String(Math.round(100 * usual));
+        byId("attack-choice").hidden = false;
+        byId("go").focus({ preventScroll: true });
+    }
+
+    get chosenShare() {
+        return Number(this.shares.value) / 100;
+    }
+
+    /** Whether an attack runs that was started elsewhere: in a terminal, in the details, or on another page. */
+    get missesAttack() {
+        const attack = this.model.runningAttack;
+        if (!attack || attack.started_ms === this.left || (this.play?.followsAttack && !this.isOver)) return false;
+
+        // In a simulated network, a scene would change the speed of time, and hide the buttons that travel in it.
+        return !this.source.isSimulated || Boolean(attack.waits_for);
     }
 
     /** Call this when something has changed. */
     draw() {
-        const { attack } = this.model;
-        // This attack was started in the details, or before the page was opened, and it waits. The user needs the
-        // button that continues it.
-        if (attack?.waits_for && !this.scene?.needs.includes("go_on") && attack.started_ms !== this.left)
-            this.start(ATTACK, "joining");
+        if (this.missesAttack) this.start(ATTACK, "joining");
         if (!this.play) return;
         this.play.look();
         this.write();

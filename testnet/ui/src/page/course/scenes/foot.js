@@ -15,7 +15,7 @@ export class Foot {
             page.card.start(page.card.scene.id, "asking", page.card.play.terms),
         );
         byId("close-scene").addEventListener("click", () => {
-            if (page.view === "stage") page.card.end();
+            if (page.view === "stage") page.card.end(true);
             else page.question.close();
             /** @type {any} */ (page.steps[page.view])?.guess?.draw();
         });
@@ -35,6 +35,7 @@ export class Foot {
         byId("foot").hidden = !isScene && !question.isShown;
         byId("again").hidden = !isScene || !card.isOver || !model.source.allowed;
         byId("close-scene").hidden = !byId("again").hidden;
+        setText(byId("awaited"), isScene ? card.note : "");
         if (!go.hidden) this.hadFocus = document.activeElement === go;
         const appears = go.hidden && label !== null;
         go.hidden = label === null;

@@ -7,6 +7,9 @@ import { refusal, say } from "../../common/words.js";
 /** Ends the function of a scene that was left. */
 const OVER = new Error("the scene is over");
 
+/** Events about one change arrive one by one. So a step fails only if it has looked impossible for this long. */
+const IMPOSSIBLE_MS = 3000;
+
 export class Play {
     /**
      * @param {import("./card.js").Card} card
@@ -20,8 +23,10 @@ export class Play {
         this.isOver = false;
         /** Whether the audience gets the scene's question. */
         this.asks = true;
-        /** What the user has chosen for an attack. @type {import("./scenes.js").Terms | null} */
+        /** What the user has chosen for an attack. @type {import("./attack.js").Terms | null} */
         this.terms = null;
+        /** Whether the scene tells the attack that runs, or is starting one. */
+        this.followsAttack = false;
         /** How many times as fast as real time the network runs. */
         this.times = 1;
         /**
@@ -76,16 +81,49 @@ export class Play {
         return this.until(() => this.card.isStill());
     }
 
-    /** Waits until the network has done something. */
-    until(condition) {
-        return this.wait(condition, null);
+    /**
+     * Waits until the network has done something.
+     * @param {() => any} condition
+     * @param {() => boolean} [isImpossible] Whether that can no longer happen. Then the scene ends, and says so.
+     */
+    async until(condition, isImpossible = () => false) {
+        let possibleAt = performance.now();
+        let hasFailed = false;
+        await this.wait(() => {
+            if (condition()) return true;
+            if (!isImpossible()) possibleAt = performance.now();
+            hasFailed = performance.now() - possibleAt > IMPOSSIBLE_MS;
+            return hasFailed;
+        }, null);
+
+        if (hasFailed) throw new Error(say("scene.disturbed"));
     }
 
-    wait(condition, button) {
+    /**
+     * Waits for a step that the page cannot take. The note stands in the place of the button.
+     * @param {string} note
+     * @param {() => boolean} isTaken
+     */
+    elsewhere(note, isTaken) {
+        return this.wait(isTaken, null, note);
+    }
+
+    /**
+     * Lets the user choose the attacker's share of the hash rate.
+     * @param {number} usual
+     */
+    async chooseShare(usual) {
+        const chosen = this.next(say("scene.attack.start"));
+        this.card.offerShares(usual);
+        await chosen;
+        return this.card.chosenShare;
+    }
+
+    wait(condition, button, note = "") {
         this.check();
         return new Promise((go, stop) => {
             this.waiting = { condition, go, stop };
-            this.card.offer(button);
+            this.card.offer(button, note);
             this.look();
         });
     }
@@ -207,12 +245,22 @@ export class Play {
     }
 }
 
-/** Stops attackers, heals all links, and lets all miners work. */
+/**
+ * Whether a request to stop an attack was refused although it runs. A scene may not stop the attack of a terminal.
+ * @param {import("../../page.js").Answer} answer
+ */
+export const isStillRunning = ({ error_said: reason }) =>
+    ["refusal.attack-runs", "refusal.attack-hangs"].includes(reason?.key);
+
+/** Stops attackers, heals all links, and lets all miners work. Fails if an attack goes on. */
 export async function repair(model, source) {
     const control = (action, body = {}) => source.control(action, body, true);
     if (model.selfish) await control("stop_selfish");
     if (model.eclipse) await control("end_eclipse");
-    if (model.attack && model.attack.phase !== "done") await control("stop_attack");
+    if (model.runningAttack) {
+        const answer = await control("stop_attack");
+        if (isStillRunning(answer)) throw new Error(refusal(answer));
+    }
     if ([...model.links.values()].some((link) => link.state === "cut")) await control("heal");
     if (model.speed !== 1) await control("speed", { factor: 1 });
 }

@@ -1,10 +1,11 @@
 // The scenes for a lecture. Each tells a story: it prepares the network, asks the audience, shows what happens, and
-// says why. Those that only a simulated network can show are in lessons.js. play.js has what a scene can use.
+// says why. The attacks are in attack.js, and the scenes that only a simulated network can show in lessons.js. play.js
+// has what a scene can use.
 
-import { MERCHANT, THIEF } from "../../stage/attacker.js";
+import { ATTACKS } from "./attack.js";
 import { mean } from "../../common/dom.js";
 import { LESSONS } from "./lessons.js";
-import { COLOUR, person, whereIs } from "../../state/money.js";
+import { COLOUR, currentVersion, person, whereIs } from "../../state/money.js";
 import { inOrder } from "../../stage/places.js";
 import { historiesSketch, luckSketch, paymentSketch, waitingSketch } from "./sketch.js";
 import { percent, say } from "../../common/words.js";
@@ -35,7 +36,15 @@ function shareOf(model, indices) {
     return all > 0 ? rate(indices.map((index) => model.nodes.get(index))) / all : 0;
 }
 
-const placeOf = ({ model, picture }, txid) => whereIs(model.payments.get(txid), model, picture);
+/** The page forgets a payment if many others follow it. @returns {Partial<import("../../state/money.js").Place>} */
+function placeOf({ model, picture }, txid) {
+    const payment = model.payments.get(txid);
+    return payment ? whereIs(currentVersion(payment, model), model, picture) : { state: "lost" };
+}
+
+const isWaiting = (play, txid) => placeOf(play, txid).state === "waits";
+const isLost = (play, txid) => placeOf(play, txid).state === "lost";
+const isSplit = ({ model }) => [...model.links.values()].some((link) => link.state === "cut");
 const isOne = (play) => play.picture.branches.length === 1;
 const isUneven = ({ picture: { branches } }) => branches.length === 2 && branches[0].work !== branches[1].work;
 
@@ -94,13 +103,18 @@ const payment = {
         });
         play.tell(say("scene.payment.spreads"));
         const txid = await play.pay();
-        await play.until(() => model.payments.get(txid).nodes.length >= model.tellers.length);
+        const isKnownToAll = () =>
+            model.payments.get(txid)?.nodes.length >= model.tellers.filter(({ answers }) => answers).length;
+        await play.until(isKnownToAll, () => !isWaiting(play, txid) || isSplit(play));
         await play.arrival();
         play.tell(say("scene.payment.waits"));
         await play.next(say("scene.mine"));
         play.tell(say("scene.payment.mines", { spacing: play.spacing }));
         await play.hold(false);
-        await play.until(() => placeOf(play, txid).state === "in");
+        await play.until(
+            () => placeOf(play, txid).state === "in",
+            () => isLost(play, txid),
+        );
         const { height } = placeOf(play, txid);
         await play.linger();
         await play.result(1, say("scene.payment.why", { height }), {
@@ -119,13 +133,17 @@ async function findTwoAtOnce(play) {
     const { model } = play;
     const side = leftHalf(model);
     const other = model.tellers.find((node) => !side.includes(node.name));
+    const height = play.picture.height + 1;
     model.hidesCuts = true;
     await play.control("partition", { side });
     await Promise.all([play.control("mine", { node: side[0] }), play.control("mine", { node: other.name })]);
     const isDivided = ({ branches }) =>
         branches.length > 1 && branches.reduce((sum, branch) => sum + branch.nodes.length, 0) === model.running.length;
     await play.control("heal");
-    await play.until(() => isDivided(play.picture) && [...model.links.values()].every((link) => link.state !== "cut"));
+    await play.until(
+        () => isDivided(play.picture) && !isSplit(play),
+        () => isOne(play) && play.picture.height > height,
+    );
     await play.arrival();
 }
 
@@ -173,7 +191,10 @@ async function payInOneHalf(play) {
     play.tell(say("scene.split.pays"));
     const txid = await play.pay();
     await play.hold(false);
-    await play.until(() => placeOf(play, txid).state === "only" && isUneven(play));
+    await play.until(
+        () => placeOf(play, txid).state === "only" && isUneven(play),
+        () => !isSplit(play) || isLost(play, txid),
+    );
     await play.hold(true);
     await play.arrival();
     return txid;
@@ -219,134 +240,13 @@ const split = {
         await play.result(0, `${say("scene.split.why.alice")} ${luck}`, { figure: end.figure, go: say("scene.mine") });
         play.tell(say("scene.split.waits"));
         await play.hold(false);
-        await play.until(() => placeOf(play, txid).state === "in");
+        await play.until(
+            () => placeOf(play, txid).state === "in",
+            () => isLost(play, txid),
+        );
         return play.tell(say("scene.split.later", { height: placeOf(play, txid).height }));
     },
 };
-
-/** @typedef {{ share: number, confirmations: number }} Terms Alice's share of the hash rate, and what Bob waits for. */
-
-/** @type {Terms} */
-export const MAJORITY = { share: 0.6, confirmations: 2 };
-/** @type {Terms} */
-export const MINORITY = { share: 0.3, confirmations: 6 };
-
-/** From this probability on, an attack "usually" succeeds. */
-const USUALLY = 0.5;
-
-/** Both histories at the end of an attack. */
-function raceSketch({ verdict, fork_height: base, payment_height: paidAt }) {
-    const hasWon = verdict.double_spent;
-    const coin = paidAt ?? base + 1;
-    const honest = {
-        tone: "a",
-        length: hasWon ? verdict.reorg_depth : verdict.honest_blocks,
-        coin,
-        people: [MERCHANT],
-        isDropped: hasWon,
-    };
-    const hers = {
-        tone: "red",
-        length: verdict.attacker_blocks,
-        people: [THIEF],
-        hasGoods: hasWon,
-        isDropped: !hasWon,
-    };
-    return historiesSketch(
-        base,
-        [honest, hers].filter(({ length }) => length > 0),
-    );
-}
-
-/** Waits for the lecturer, and lets the next phase of the attack begin. */
-async function beginPhase(play, phase) {
-    const { model } = play;
-    // Somebody else may go on, in another window.
-    const isOver = () => model.attack?.waits_for !== phase;
-    const ask = (text, button) => {
-        play.tell(text);
-        return play.next(button, isOver);
-    };
-    // A block that was on its way may still arrive, so the texts follow the attack.
-    const now = () => model.attack ?? {};
-    if (phase === "paying") await ask(say("scene.attack.paying"), say("scene.attack.paying.go"));
-    if (phase === "shipped")
-        await ask(() => say("scene.attack.ship", { n: now().confirmations_seen }), say("scene.attack.ship.go"));
-    if (phase === "publishing") {
-        const counts = () => say("scene.attack.publish", { n: now().attacker_blocks, others: now().honest_blocks });
-        await ask(counts, say("scene.attack.publish.go"));
-        // The nodes would decide within milliseconds, so they hear of her blocks only after a pause.
-        model.published = model.attack?.started_ms ?? null;
-        model.touch("attack");
-        await ask(say("scene.attack.valid"), say("break.ask"));
-    }
-    if (!isOver()) await play.control("go_on");
-}
-
-/**
- * The attack against a merchant who waits for some confirmations.
- * @param {Terms} terms
- * @returns {Pick<Scene, "needs" | "isAboutMoney" | "play">}
- */
-const attackWith = (terms) => ({
-    needs: ["attack", "go_on"],
-    isAboutMoney: true,
-    play: async (play, isJoined) => {
-        const { model } = play;
-        const { share, confirmations } = play.terms ?? terms;
-        if (!isJoined) {
-            const story = say("scene.attack.begin", { share: percent(share), n: confirmations });
-            const answers = [say("scene.attack.never"), say("scene.attack.sometimes"), say("scene.attack.usually")];
-            await play.ask({
-                story,
-                question: say("scene.attack.ask"),
-                answers,
-                go: say("scene.attack.start"),
-                figure: paymentSketch([THIEF, MERCHANT], true),
-            });
-            const before = model.attack?.started_ms;
-            await play.control("attack", { share, confirmations, steps: true });
-            play.tell(say("scene.attack.copies"));
-            await play.until(() => model.attack && model.attack.started_ms !== before);
-        }
-        while (model.attack && model.attack.phase !== "done") {
-            const step = model.attack.waits_for;
-            play.pace(1);
-            if (step) await beginPhase(play, step);
-            // The more confirmations, the longer the race.
-            play.pace(Math.max(1, confirmations));
-            play.tell(() => {
-                const { phase, allowed, honest_blocks: others, attacker_blocks: hers } = model.attack ?? {};
-                if (phase === "preparing")
-                    return allowed === "paying" ? say("scene.attack.pays") : say("scene.attack.copies");
-                return say("scene.attack.race", { others, hers });
-            });
-            await play.until(
-                () =>
-                    !model.attack ||
-                    model.attack.phase === "done" ||
-                    (model.attack.waits_for && model.attack.waits_for !== step),
-            );
-        }
-        const verdict = model.attack?.verdict;
-        if (!verdict) return play.result(null, say("scene.attack.stopped"));
-        const what = verdict.double_spent
-            ? say("scene.attack.won", { hers: verdict.attacker_blocks, n: verdict.reorg_depth })
-            : say("scene.attack.lost");
-        const theory = verdict.probability_by_theory;
-        const figure = raceSketch(model.attack);
-        if (!play.card.isAsking) return play.result(null, what);
-        await play.linger();
-        const reason = `${what} ${say("scene.attack.theory", { share: percent(theory) })}`;
-        return play.result(theory >= USUALLY ? 2 : 1, reason, { figure });
-    },
-});
-
-/** @type {Scene} */
-const attack = { id: "attack", title: say("scene.attack"), ...attackWith(MAJORITY) };
-
-/** @type {Scene} */
-const patience = { id: "patience", title: say("scene.patience"), ...attackWith(MINORITY) };
 
 /** Enough blocks for a figure. A real network would take too long. */
 const LUCKY = 50;
@@ -386,7 +286,7 @@ const luck = {
     },
 };
 
-const SCENES = [payment, fork, split, attack, patience, luck, ...LESSONS];
+const SCENES = [payment, fork, split, ...ATTACKS, luck, ...LESSONS];
 
 /**
  * The scenes that a network can show.
