@@ -88,8 +88,8 @@ fn pay_form() -> Markup {
                 label { span data-say="pay.through" {} " " select #pay-node name="node" {} }
                 label #pay-fee-label hidden { span data-say="pay.fee" {} " " select #pay-fee name="fee_rate" disabled {} }
                 button.primary type="submit" data-say="bar.pay" {}
+                output #pay-answer .answer {}
             }
-            output #pay-answer .answer {}
         }
     }
 }
@@ -98,8 +98,8 @@ fn menus() -> Markup {
     html! {
         div #scenes-menu .drawer tabindex="-1" role="group" data-say-label="scene.title" hidden {
             button #watch-tour type="button" data-control="pay" data-say="bar.tour" {}
-            span #scene-list role="group" aria-labelledby="scene-list-title" { span #scene-list-title data-say="bar.quizzes" {} }
             a #to-missions href="#missions" data-say="mission.title" hidden {}
+            span #scene-list role="group" aria-labelledby="scene-list-title" { span #scene-list-title data-say="bar.quizzes" {} }
         }
         div #more-menu .drawer tabindex="-1" role="group" data-say-label="more.title" hidden {
             span #speeds .speeds data-control="speed" role="group" aria-labelledby="speeds-title" {

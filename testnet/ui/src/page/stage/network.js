@@ -187,7 +187,7 @@ export class Network {
             { class: "number", "font-size": Math.max(24, radius * 0.64), y: isBig ? 2 : radius * 0.26 },
             mark(node.name),
         );
-        const height = svg("text", { class: "height", "font-size": 24, y: 34 });
+        const height = svg("text", { class: "height", "font-size": radius / 3.1, y: radius * 0.44 });
         const title = svg("title");
         const guests = svg("g", { class: "guests" });
         const inside = node.phone ? this.owner(node) : [number, height, ...this.people(node.index)];

@@ -101,7 +101,10 @@ function radiusFor(count, width, height) {
 /** A rounded frame. */
 function frame(indices, radius, { width, height }) {
     const count = indices.length;
-    const [rx, ry] = [width / 2 - radius - 34, height / 2 - radius - 14];
+    // A few nodes leave space for the people beside them.
+    const margin = count <= 6 ? Math.min(96, width / 8) : 34;
+    const rx = width / 2 - radius - margin;
+    const ry = height / 2 - radius - 14;
     const bulge = count <= 4 ? 0.45 : 0.8;
     const stretch = (value) => Math.sign(value) * Math.abs(value) ** bulge;
     const at = (turn) => {

@@ -1,5 +1,7 @@
 // Where people and goods stand: beside their node, and if possible clear of links, other nodes, and each other.
 
+import { mean } from "../common/dom.js";
+
 /** @typedef {import("./places.js").Point} Point */
 /** @typedef {Point & { size: number }} Circle `size` is the radius. */
 /** @typedef {Circle & { isNameAbove: boolean }} Spot From the middle of the node. */
@@ -51,6 +53,8 @@ export class Spots {
         this.radius = radius;
         this.links = links;
         this.view = view;
+        /** People prefer the side of their node that faces away from this line. */
+        this.middle = mean(links.flat().map(({ x }) => x));
         /** @type {Circle[]} */
         this.taken = [...places.values()].map((place) => ({ ...place, size: radius }));
     }
@@ -63,7 +67,7 @@ export class Spots {
      */
     take(node, { size, hasName = false, near }) {
         const away = this.radius + GAP + size;
-        const wanted = near ?? { x: node.x > this.view.width / 2 ? away : -away, y: 0 };
+        const wanted = near ?? { x: node.x > this.middle ? away : -away, y: 0 };
 
         const candidates = Array.from({ length: DIRECTIONS }, (_, index) => {
             const angle = (2 * Math.PI * index) / DIRECTIONS;

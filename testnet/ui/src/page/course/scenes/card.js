@@ -140,6 +140,8 @@ export class Card {
         this.play = play;
         this.onStart();
         this.enter(scene);
+        // On a phone, the reader has scrolled down to the buttons.
+        if (!byId("stage").hidden) window.scrollTo(0, 0);
         if (isJoined) rescueFocus(this.title);
         else this.title.focus({ preventScroll: true });
 
