@@ -288,8 +288,15 @@ class Network:
         """Stops a node in order. It stays down."""
         place = self.nodes.index(self.node(node))
         self.nodes[place].rpc("stop")
+
+        def is_down() -> bool:
+            try:
+                return json.loads((self.directory / "state.json").read_text())["nodes"][place]["pid"] is None
+            except PermissionError:  # on Windows, while `up` replaces the file
+                return False
+
         # Until `up` has noticed it, it would refuse to start the node again.
-        self.wait(lambda: json.loads((self.directory / "state.json").read_text())["nodes"][place]["pid"] is None)
+        self.wait(is_down)
 
     def kill(self, node: AnyNode) -> None:
         """Kills a node, as a power failure does. It stays down."""

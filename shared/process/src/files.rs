@@ -17,7 +17,7 @@ use tally_primitives::params::Params;
 use tally_primitives::text;
 
 use crate::system::{
-    DirBuilderExt, OpenOptionsExt, close_to_others, inherit_owner, is_locked, replace_file, sync_directory,
+    DirBuilderExt, OpenOptionsExt, close_to_others, inherit_owner, is_locked, replace_file, sync_directory, when_free,
 };
 
 pub use clutter::{is_clutter, list_directory, remove_empty_directory};
@@ -167,6 +167,17 @@ pub fn replace_among_others(path: &Path, content: &[u8], readers: Readers) -> io
     let mut new = NewFile::open_under_random_name(path, readers)?;
     new.write_all(content)?;
     new.finish()
+}
+
+/// Reads a file that [`replace_among_others`] writes. The writer's lock lasts a moment longer than the renaming, and on
+/// Windows it keeps readers out. So this waits for it.
+#[doc(hidden)]
+pub fn read_replaced(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
+    when_free(|| {
+        let mut bytes = Vec::new();
+        text::read_limited(File::open(path)?, max_bytes, &mut bytes)?;
+        Ok(bytes)
+    })
 }
 
 /// The text of a small private file that several processes may make at the same time: they all get the same one. Writes

@@ -5,7 +5,6 @@ pub mod elsewhere;
 mod trust;
 
 use std::env;
-use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -15,7 +14,7 @@ use tally_primitives::names::{Name, Names};
 use tally_primitives::owners::Owners;
 use tally_primitives::{params, text};
 
-use crate::files::{is_held, list_directory};
+use crate::files::{is_held, list_directory, read_replaced};
 use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
 use crate::system::{is_own, may_be_running};
 use crate::{arguments, shell};
@@ -287,10 +286,7 @@ impl NodeFile {
 
 fn read_text(path: &Path) -> Option<String> {
     // Opening a pipe would wait for its other end.
-    let file = path.is_file().then(|| File::open(path).ok())??;
-
-    let mut bytes = Vec::new();
-    text::read_limited(file, params::MAX_FILE_BYTES as u64, &mut bytes).ok()?;
+    let bytes = path.is_file().then(|| read_replaced(path, params::MAX_FILE_BYTES as u64))?.ok()?;
     text::decode(&bytes).ok()
 }
 

@@ -192,6 +192,11 @@ pub fn replace_file(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)
 }
 
+/// Neither an open file nor a lock keeps another process out here, so one attempt is enough.
+pub(crate) fn when_free<T>(use_file: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    use_file()
+}
+
 /// Gives a file that does not change a second name. On a drive without links it is copied.
 pub fn link_file(original: &Path, link: &Path) -> io::Result<()> {
     match symlink(original, link) {

@@ -37,8 +37,8 @@ pub const OPENER: &str = "explorer";
 /// The error code for a file that another process has locked (`ERROR_LOCK_VIOLATION`).
 const LOCK_VIOLATION: i32 = 33;
 
-/// The error codes for a file that another program has open for a moment, such as a virus scanner.
-const HELD: [i32; 2] = [5, 32];
+/// The error codes for a file that another program has open or locked for a moment, such as a virus scanner.
+const HELD: [i32; 3] = [5, 32, 33];
 
 /// How long to wait for such a program, and how often to try.
 const HELD_LIMIT: Duration = Duration::from_secs(2);
@@ -239,9 +239,14 @@ pub fn mount_point(path: &Path) -> io::Result<PathBuf> {
 
 /// Renames a file, and replaces the one that had the new name. Tries again while another program has one open.
 pub fn replace_file(from: &Path, to: &Path) -> io::Result<()> {
+    when_free(|| fs::rename(from, to))
+}
+
+/// Tries again for a moment while another program has the file open or locked.
+pub(crate) fn when_free<T>(use_file: impl Fn() -> io::Result<T>) -> io::Result<T> {
     let begun = Instant::now();
     loop {
-        match fs::rename(from, to) {
+        match use_file() {
             Err(error) if is_held(&error) && begun.elapsed() < HELD_LIMIT => thread::sleep(HELD_PAUSE),
             outcome => return outcome,
         }

@@ -489,9 +489,7 @@ fn usual_form(path: &str) -> String {
 
 /// Reads a whole file, unless it is too long to be one of a network.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    text::read_limited(File::open(path)?, MAX_FILE_BYTES, &mut bytes)?;
-    Ok(bytes)
+    files::read_replaced(path, MAX_FILE_BYTES)
 }
 
 /// Reads a text in any encoding that an editor may have left; `None` if there is no such file.
