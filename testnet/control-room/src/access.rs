@@ -26,6 +26,7 @@ use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
 use tally_tls::server::ServerCertificate;
+use tally_web::page::STYLESHEET;
 
 pub const TOKEN_HEADER: &str = "x-tally-token";
 
@@ -184,6 +185,12 @@ impl Client {
 
     pub fn report_attack(&self, state: Option<&AttackState>) -> Result<AttackReply, Error> {
         self.post("/api/attack", &state, REPORT_LIMIT)
+    }
+
+    /// Whether a request that changes nothing gets no answer in this time. A refusal is an answer too.
+    pub fn is_silent_for(&self, limit: Duration) -> bool {
+        let request = self.agent.head(format!("{}{STYLESHEET}", self.file.web)).header(TOKEN_HEADER, &self.file.token);
+        matches!(request.config().timeout_global(Some(limit)).build().call(), Err(ureq::Error::Timeout(_)))
     }
 
     fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize, limit: Duration) -> Result<T, Error> {

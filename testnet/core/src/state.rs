@@ -100,6 +100,8 @@ pub enum Mining {
     NoHashRate,
     /// The same, but miners can connect by Stratum.
     OnlyStratum,
+    /// The machine's clock was put back, and the nodes would refuse every new block.
+    ChainAheadOfClock,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,7 +151,10 @@ impl NetworkState {
 
     /// Whether blocks can come without a command of the user.
     pub fn can_mine(&self) -> bool {
-        let is_idle = matches!(self.mining, Mining::Paused | Mining::HeldByAttack | Mining::NoHashRate);
+        let is_idle = matches!(
+            self.mining,
+            Mining::Paused | Mining::HeldByAttack | Mining::NoHashRate | Mining::ChainAheadOfClock
+        );
         !is_idle && self.agreement != Agreement::NoAnswer
     }
 
@@ -160,6 +165,10 @@ impl NetworkState {
             branches => branches.iter().flat_map(RefusedBranch::sentences).collect(),
         };
         sentences.extend(self.about_miners());
+        // Nobody would guess this cause, so it comes first.
+        if self.mining == Mining::ChainAheadOfClock {
+            sentences.rotate_right(1);
+        }
 
         if let Some((first, address)) = self.banning.first_key_value() {
             let nodes = Vec::from_iter(self.banning.keys().copied());
@@ -247,6 +256,7 @@ impl NetworkState {
             Mining::HeldByAttack => plain("condition.held"),
             Mining::NoHashRate => plain("condition.no-hash-rate").with_command("mine"),
             Mining::OnlyStratum => plain("condition.only-stratum"),
+            Mining::ChainAheadOfClock => plain("condition.clock").with_command("mine"),
         })
     }
 }

@@ -12,11 +12,11 @@ use tally_process::lines::say;
 use tally_process::shell;
 use tally_room::access::Client;
 use tally_testnet_core::attack::{AttackState, Terms, formula};
-use tally_testnet_core::state::Agreement;
+use tally_testnet_core::state::{Agreement, Mining};
 use tally_testnet_core::words::share_in;
 
-use super::parse_hash_rate;
 use super::status::Report;
+use super::{parse_hash_rate, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -75,6 +75,9 @@ fn mining_rate(text: &str) -> Result<u64, String> {
 }
 
 pub fn run(args: &AttackArgs) -> Result<(), Error> {
+    // Before Ctrl-C is caught, because this may wait.
+    let running = args.dir.as_deref().map(open_running).transpose()?;
+
     let interrupts = Interrupts::catch()?;
     let programs = Programs::find()?;
     let terms = formula::terms(args.share, args.confirmations, args.give_up);
@@ -83,8 +86,8 @@ pub fn run(args: &AttackArgs) -> Result<(), Error> {
     }
 
     let mut screen = AttackScreen::new(args.json, args.auto);
-    let outcome = match &args.dir {
-        Some(dir) => on_running_network(dir, args, terms, &mut screen, &programs, &interrupts)?,
+    let outcome = match &running {
+        Some(layout) => on_running_network(layout, args, terms, &mut screen, &programs, &interrupts)?,
         None => {
             screen.tell(&own_network_notice())?;
             on_own_network(args, terms, &mut screen, &programs, &interrupts)?
@@ -107,20 +110,25 @@ fn own_network_notice() -> String {
     format!("This attack runs on a network of its own. To attack {advice}.")
 }
 
+fn open_running(dir: &Path) -> Result<Layout, Error> {
+    let layout = Layout::open(Some(dir))?;
+    layout.check().map_err(|error| error.with_hint("remove it, or start the network with --trust-dir"))?;
+    layout.require_running()?;
+
+    requests::wait_for_up(&layout);
+    require_one_chain(&layout)?;
+    Ok(layout)
+}
+
 fn on_running_network(
-    dir: &Path,
+    layout: &Layout,
     args: &AttackArgs,
     terms: Terms,
     screen: &mut AttackScreen,
     programs: &Programs,
     interrupts: &Interrupts,
 ) -> Result<Outcome, Error> {
-    let layout = Layout::open(Some(dir))?;
-    layout.check().map_err(|error| error.with_hint("remove it, or start the network with --trust-dir"))?;
-    layout.require_running()?;
-    require_one_chain(&layout)?;
-
-    let room = Client::of(&layout).ok();
+    let room = Client::of(layout).ok();
     let must_stop = Cell::new(false);
     let report = |state: Option<&AttackState>| {
         let reply = room.as_ref().map(|room| room.report_attack(state)).transpose()?.unwrap_or_default();
@@ -129,7 +137,7 @@ fn on_running_network(
     };
 
     let outcome = attack::run(AttackContext {
-        layout: &layout,
+        layout,
         programs,
         interrupts,
         screen,
@@ -153,12 +161,13 @@ fn require_one_chain(layout: &Layout) -> Result<(), Error> {
         Agreement::Refused { .. } => true,
         _ => false,
     };
-    if !is_divided {
-        return Ok(());
-    }
+    let message = match state.mining {
+        _ if is_divided => "an attack needs nodes that agree on one chain",
+        Mining::ChainAheadOfClock => "an attack needs nodes that can mine",
+        _ => return Ok(()),
+    };
 
-    let message = "an attack needs nodes that agree on one chain".to_owned();
-    Err(Error::Refused { message, hint: Some(report.state_lines().join(" ")), code: 5 })
+    Err(Error::Refused { message: message.to_owned(), hint: Some(report.state_lines().join(" ")), code: 5 })
 }
 
 fn on_own_network(

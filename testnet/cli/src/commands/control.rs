@@ -9,7 +9,6 @@ use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
 use tally_net::testnet::Survey;
 use tally_process::lines::say;
-use tally_room::access;
 use tally_rpc::node_file::REFUSED_FILE;
 use tally_testnet_core::answer::{Answer, Pair};
 use tally_testnet_core::controls::Action;
@@ -18,11 +17,11 @@ use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::node_name;
 use tally_testnet_core::words::counted;
 
-use super::{CommonArgs, nodes, parse_node};
+use super::{CommonArgs, nodes, parse_node, requests};
 
 /// Why a network stands still that somebody left in the middle of a lesson.
 pub const ATTACK_WAITS: &str = "note: an attack waits to go on, and all miners are paused; continue it where it was \
-                                started. `testnet stop-attack` ends one of the control room";
+                                started. `testnet stop-attack` ends it";
 
 /// The exit code of `wallet send` for a payment without an answer.
 const NO_ANSWER: u8 = 5;
@@ -30,7 +29,7 @@ const NO_ANSWER: u8 = 5;
 pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
     layout.require_running()?;
-    let answer = access::ask(&layout, action);
+    let answer = requests::ask(&layout, action);
     if let Action::Pay { from, .. } | Action::PayWithFee { from, .. } = action
         && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST
     {
@@ -146,7 +145,7 @@ fn mine_blocks(layout: &Layout, node: &str, blocks: u32, common: &CommonArgs) ->
     let mut left = blocks;
     loop {
         let action = Action::Mine { node: node.to_owned(), blocks: Some(left).filter(|left| *left > 1) };
-        let mut answer = access::ask(layout, &action)?;
+        let mut answer = requests::ask(layout, &action)?;
         let mined =
             if let Answer::Mined { blocks: mined, .. } = &mut answer { std::mem::replace(mined, blocks) } else { 1 };
         left = left.saturating_sub(mined.max(1));

@@ -6,13 +6,12 @@ use tally_net::terminal::print_done;
 use tally_primitives::human::ShortId;
 use tally_process::lines::say;
 use tally_process::tally::commands_in;
-use tally_room::access;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::crowd::BUDGET_TALLY;
 use tally_testnet_core::words::counted;
 
-use super::CommonArgs;
+use super::{CommonArgs, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -48,7 +47,7 @@ pub fn run(args: &CrowdArgs) -> Result<(), Error> {
     layout.require_running()?;
 
     let action = Action::Crowd { on: args.switch == Switch::On };
-    let answer = access::ask(&layout, &action)?;
+    let answer = requests::ask(&layout, &action)?;
 
     print_done(args.common.json, &action.reply(&answer), || {
         let Answer::Crowd { block_cap, last_height, funding, reward_blocks, obstacles } = &answer else {

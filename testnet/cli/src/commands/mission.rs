@@ -16,7 +16,7 @@ use tally_stage::model::MissionView;
 use tally_stage::view_model::missions::{MISSIONS, Mission, find};
 use tally_testnet_core::languages::{Language, LocalizedMessage};
 
-use super::CommonArgs;
+use super::{CommonArgs, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -96,6 +96,7 @@ pub fn run(args: &MissionArgs) -> Result<(), Error> {
 }
 
 fn progress(layout: &Layout) -> Result<Vec<MissionView>, Error> {
+    requests::wait_for_up(layout);
     Ok(access::look(layout)?.missions)
 }
 

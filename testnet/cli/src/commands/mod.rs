@@ -13,6 +13,7 @@ mod mission;
 mod nodes;
 mod open;
 mod people;
+mod requests;
 mod restart;
 mod rpc;
 mod save;

@@ -8,14 +8,13 @@ use tally_net::files::{self, Error};
 use tally_net::nodes::own_program::OwnProgram;
 use tally_net::terminal::print_done;
 use tally_process::lines::say;
-use tally_room::access;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::state::{Agreement, NetworkState};
 use tally_testnet_core::words::counted;
 
 use super::control::{current_state, in_words};
-use super::{CommonArgs, nodes, parse_node};
+use super::{CommonArgs, nodes, parse_node, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -41,12 +40,13 @@ pub fn run(args: &RestartArgs) -> Result<(), Error> {
     if let Some(file) = program {
         layout.require_running()?;
         nodes::require(&nodes::names(&layout)?, node)?;
+        requests::wait_for_up(&layout);
         OwnProgram::offer(&layout, node, file)?;
         if file.metadata().ok().map(Version::from) == files::json_in(&layout.build()) {
             say("note: the network began with this same build; build your edit while the network runs");
         }
     }
-    let answer = access::ask(&layout, &action);
+    let answer = requests::ask(&layout, &action);
     if program.is_some() {
         // After a failure, a later restart must not find it.
         files::remove_all(&layout.offered_program(node))?;

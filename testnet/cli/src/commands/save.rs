@@ -16,7 +16,7 @@ use tally_process::lines::say;
 use tally_process::system::replace_file;
 use tally_room::access;
 
-use super::CommonArgs;
+use super::{CommonArgs, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -66,7 +66,7 @@ fn save_running(layout: &Layout, file: &Path) -> Result<(), Error> {
     // Before any node stops.
     NewFile::create_among_others(file).map_err(Error::file("write", file))?;
 
-    access::save(layout)?;
+    requests::send(layout, || access::save(layout))?;
     let saved = layout.saved();
     let moved = replace_file(&saved, file).and_then(|()| sync_name(file)).or_else(|_| copy(&saved, file));
     // After a failure too: it would only fill the disk.

@@ -27,7 +27,7 @@ use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
 
 use super::control::ATTACK_WAITS;
-use super::{CommonArgs, nodes};
+use super::{CommonArgs, nodes, requests};
 
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
@@ -37,6 +37,9 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     if !is_up {
         let dir = shell::word(layout.dir());
         say(&format!("note: `testnet up` was killed, but its nodes still run; `testnet down --dir {dir}` stops them"));
+    }
+    if requests::is_up_silent(&layout) {
+        say(requests::UP_IS_SILENT);
     }
     if is_up && attack_waits(&layout) {
         say(ATTACK_WAITS);

@@ -1267,6 +1267,7 @@ export const de = {
     "condition.held": "Die Miner pausieren, bis der Angriff weitergeht.",
     "condition.no-hash-rate": "Die Miner pausieren: Ihre Hashrate ist 0.",
     "condition.only-stratum": "Nur Stratum-Miner suchen Blöcke.",
+    "condition.clock": "Es kommt kein Block, weil die Kette der Uhr dieses Computers voraus ist. Wenn die Uhr stimmt, hilft ein Block auf Abruf.",
     "notice.runs": "{name} läuft (Prozess {pid})",
     "notice.runs-again": "{name} läuft wieder (Prozess {pid})",
     "notice.crashed": "{name} ist ausgefallen ({how}) und startet in {pause} neu{log}",

@@ -1267,6 +1267,7 @@ export const en = {
     "condition.held": "The miners are paused until the attack goes on.",
     "condition.no-hash-rate": "The miners are paused: their hash rate is 0.",
     "condition.only-stratum": "Only Stratum miners mine.",
+    "condition.clock": "No block comes, because the chain is dated ahead of this computer's clock. If the clock is right, mine one block on demand.",
     "notice.runs": "{name} runs (pid {pid})",
     "notice.runs-again": "{name} runs again (pid {pid})",
     "notice.crashed": "{name} {how}; it starts again in {pause}{log}",

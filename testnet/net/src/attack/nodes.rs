@@ -32,25 +32,49 @@ use crate::testnet::progress::{Starting, Wait};
 pub(super) struct NamedNode {
     pub(super) name: String,
     pub(super) client: Client,
+    /// Whether a call that only reads is repeated after a timeout.
+    is_needed: bool,
 }
 
 impl NamedNode {
+    pub(super) fn new(name: &str, client: Client) -> NamedNode {
+        NamedNode { name: name.to_owned(), client, is_needed: true }
+    }
+
+    /// For a call that changes nothing.
+    pub(super) fn read<T>(&self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, Error> {
+        self.ask(|_| self.try_read(call))
+    }
+
+    /// The time limit also passes while the laptop sleeps, or after Ctrl-Z. So the call gets a second attempt.
+    fn try_read<T>(&self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
+        match call(&self.client) {
+            Err(error) if error.is_timeout() && self.is_needed => call(&self.client),
+            answer => answer,
+        }
+    }
+
     pub(super) fn ask<T>(&self, call: impl FnOnce(&Client) -> Result<T, ClientError>) -> Result<T, Error> {
         call(&self.client).map_err(|source| Error::node(&self.name, source))
     }
 
+    fn shorten_time_limit(&mut self) {
+        self.client.limit_calls(Duration::from_secs(5));
+        self.is_needed = false;
+    }
+
     pub(super) fn tip(&self) -> Result<Tip, Error> {
-        let info = self.ask(Client::blockchain_info)?;
+        let info = self.read(Client::blockchain_info)?;
         Ok(Tip { height: info.blocks, hash: info.bestblockhash, work: info.chainwork })
     }
 
     pub(super) fn is_paused(&self) -> Result<bool, Error> {
-        Ok(self.ask(Client::mining_info)?.miner.is_none_or(|miner| miner.limit == Some(0.0)))
+        Ok(self.read(Client::mining_info)?.miner.is_none_or(|miner| miner.limit == Some(0.0)))
     }
 
     /// The block of its chain at a height; `None` above the tip.
     pub(super) fn block_at(&self, height: Height) -> Result<Option<BlockHash>, Error> {
-        match self.client.block_hash(height) {
+        match self.try_read(|client| client.block_hash(height)) {
             Err(ClientError::Rpc(_)) => Ok(None),
             answer => self.ask(|_| answer.map(Some)),
         }
@@ -58,7 +82,7 @@ impl NamedNode {
 
     /// The confirmations of a transaction; 0 if its chain does not contain it.
     pub(super) fn confirmations(&self, txid: &Txid) -> Result<u32, Error> {
-        match self.client.transaction(txid) {
+        match self.try_read(|client| client.transaction(txid)) {
             Ok(info) => Ok(info.place.filter(|place| place.in_active_chain).map_or(0, |place| place.confirmations)),
             Err(ClientError::Rpc(error)) if error.code == INVALID_ADDRESS_OR_KEY => Ok(0),
             Err(source) => Err(Error::node(&self.name, source)),
@@ -67,9 +91,12 @@ impl NamedNode {
 
     pub(super) fn status_of(&self, payment: &Txid, conflict: &Txid) -> Result<PaymentStatus, Error> {
         // The mempool comes first, because a block may take the payment from there at any moment.
-        if self.client.mempool_entry(payment).is_ok() {
-            return Ok(PaymentStatus::InMempool);
+        match self.try_read(|client| client.mempool_entry(payment)) {
+            Ok(_) => return Ok(PaymentStatus::InMempool),
+            Err(ClientError::Rpc(_)) => {}
+            Err(source) => return Err(Error::node(&self.name, source)),
         }
+
         Ok(match self.confirmations(payment)? {
             0 if self.confirmations(conflict)? > 0 => PaymentStatus::Replaced,
             0 => PaymentStatus::Unknown,
@@ -115,7 +142,7 @@ impl Honest {
         let answering = |node: &NodeState| {
             let client = patient_client(layout, node)?;
             client.uptime().ok()?;
-            Some((NamedNode { name: node.name.clone(), client }, node.addresses?.listen))
+            Some((NamedNode::new(&node.name, client), node.addresses?.listen))
         };
         let nodes: Vec<(NamedNode, SocketAddr)> = state.nodes.iter().filter_map(answering).collect();
         if nodes.is_empty() {
@@ -136,16 +163,19 @@ impl Honest {
     pub(super) fn hash_rate(&self) -> Result<f64, Error> {
         let mut sum = 0.0;
         for (node, _) in &self.nodes {
-            sum += node.ask(Client::mining_info)?.miner.and_then(|miner| miner.limit).unwrap_or(0.0);
+            sum += node.read(Client::mining_info)?.miner.and_then(|miner| miner.limit).unwrap_or(0.0);
         }
         Ok(sum)
     }
 
     /// From here on, a node that hangs soon counts as down. Only the merchant's node keeps its long time limit.
     pub(super) fn shorten_time_limits(&mut self) {
-        for (node, _) in &mut self.nodes[1..] {
-            node.client.limit_calls(Duration::from_secs(5));
-        }
+        self.nodes[1..].iter_mut().for_each(|(node, _)| node.shorten_time_limit());
+    }
+
+    /// The same for the merchant's node, when the attack ends early. That node may be the cause.
+    pub(super) fn shorten_merchants_time_limit(&mut self) {
+        self.nodes[0].0.shorten_time_limit();
     }
 
     /// Whether no node that answers lets its miner work.
@@ -159,7 +189,7 @@ impl Honest {
 
     /// The cap on the blocks of a rush hour. An older node has none, and does not know the question.
     pub(super) fn block_cap(&self) -> Option<u64> {
-        self.merchants().client.mempool_queue().ok()?.blockcap
+        self.merchants().read(Client::mempool_queue).ok()?.blockcap
     }
 
     /// The tip, if all nodes that answer have the same one.
@@ -324,7 +354,7 @@ impl Attacker {
 
         let node = wait_until_ready(&mut supervisor, interrupts)?;
         let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;
-        let node = NamedNode { name: ATTACKER.to_owned(), client };
+        let node = NamedNode::new(ATTACKER, client);
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
         let ahead = Settings::load(net)?.map_or(0, |settings| settings.clock_ahead_seconds);
         node.ask(|client| client.set_clock_ahead(ahead))?;
@@ -353,7 +383,7 @@ impl Attacker {
         let mut reported_at = Instant::now();
         loop {
             self.check()?;
-            let own = self.node.ask(Client::blockchain_info)?;
+            let own = self.node.read(Client::blockchain_info)?;
             let others = honest.merchants().tip()?;
             if own.bestblockhash == others.hash {
                 return Ok(());
@@ -379,9 +409,9 @@ impl Attacker {
         for address in honest.addresses() {
             self.node.ask(|client| links::remove(client, address))?;
         }
-        while self.node.ask(Client::connection_count)? > 0 {
+        while self.node.read(Client::connection_count)? > 0 {
             self.check()?;
-            for peer in self.node.ask(Client::peer_info)? {
+            for peer in self.node.read(Client::peer_info)? {
                 self.node.ask(|client| links::disconnect(client, &peer.addr))?;
             }
             interrupts.pause(PAUSE)?;
@@ -394,17 +424,17 @@ impl Attacker {
     pub(super) fn catch_up(&self, from: &NamedNode, tip: &Tip) -> Result<(), Error> {
         let mut missing = Vec::new();
         let mut hash = tip.hash;
-        while let Err(error) = self.node.client.block(&hash) {
+        while let Err(error) = self.node.try_read(|client| client.block(&hash)) {
             if error.as_rpc().is_none() {
                 return self.node.ask(|_| Err(error));
             }
             missing.push(hash);
-            let header = from.ask(|client| client.block(&hash))?.header;
+            let header = from.read(|client| client.block(&hash))?.header;
             let Some(prev) = header.previousblockhash else { break };
             hash = prev;
         }
         for hash in missing.iter().rev() {
-            let block = from.ask(|client| raw_block(client, hash))?;
+            let block = from.read(|client| raw_block(client, hash))?;
             self.node.ask(|client| client.submit_block(&block))?;
         }
         Ok(())
@@ -448,7 +478,7 @@ impl Attacker {
                 break;
             }
 
-            let BlockInfo { header, miner, .. } = self.node.ask(|client| client.block(&hash))?;
+            let BlockInfo { header, miner, .. } = self.node.read(|client| client.block(&hash))?;
             let HeaderInfo { height, previousblockhash, .. } = header;
             if miner.is_some_and(|name| name.as_str() == MINER_NAME) {
                 blocks.extend(previousblockhash.map(|prev| PrivateBlock { hash, prev, height }));

@@ -269,8 +269,14 @@ impl Supervisor {
         for node in self.nodes.iter_mut().filter(|node| matches!(node.phase, Phase::Ready { .. })) {
             let Some(mining) = &node.plan.mining else { continue };
             let state = node.state();
-            node.miner.update(self.should_pause, mining.limit * self.speed, || client(&self.layout, &state));
+            let planned = mining.limit * self.speed;
+            node.miner.update(self.should_pause, planned, Instant::now(), || client(&self.layout, &state));
         }
+    }
+
+    /// Call this when a node has not confirmed a new limit. It then gets that limit when it answers again.
+    pub(crate) fn note_missed_limit(&mut self, node: usize) {
+        self.nodes[node].miner.note_failure();
     }
 
     /// Whether an attack asks for a pause, or a miner has yet to resume after one.

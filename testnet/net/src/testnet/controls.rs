@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_primitives::hash::BlockHash;
 use tally_process::threads;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment};
@@ -14,6 +15,7 @@ use tally_testnet_core::topology::{self, Link};
 
 use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
+use super::survey::CHAIN_AHEAD;
 use crate::files::Error;
 use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
 use crate::nodes::peers::Connections;
@@ -57,10 +59,7 @@ impl Testnet {
         let mut mined = 0;
         let mut last = None;
         while mined < blocks && (mined == 0 || started.elapsed() < MANY_BLOCKS_LIMIT) && !self.is_stopping() {
-            let (ahead, nodes) = self.advance_clock(self.spacing_seconds);
-            client.set_clock_ahead(ahead).map_err(failed)?;
-            set_date_of_all(&self.layout, &nodes, ahead);
-            last = client.generate_one(MINE_LIMIT, &self.settings.miner).map_err(failed)?;
+            last = self.generate_one(&client).map_err(failed)?;
             mined += 1;
         }
         let ahead = self.supervisor().clock_ahead_seconds();
@@ -72,6 +71,25 @@ impl Testnet {
             self.wait_for_verdicts();
         }
         Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: mined })
+    }
+
+    fn generate_one(&self, client: &Client) -> Result<Option<BlockHash>, ClientError> {
+        let mine_after = |seconds: u32| {
+            let (ahead, nodes) = self.advance_clock(seconds);
+            client.set_clock_ahead(ahead)?;
+            set_date_of_all(&self.layout, &nodes, ahead);
+            client.generate_one(MINE_LIMIT, &self.settings.miner)
+        };
+
+        match mine_after(self.spacing_seconds) {
+            // The machine's clock was put back. The network's date moves on to that of its newest block.
+            Err(ClientError::Rpc(error)) if error.message.starts_with(CHAIN_AHEAD) => {
+                let tip = client.header(&client.blockchain_info()?.bestblockhash)?;
+                let behind = u64::from(tip.time).saturating_sub(saved::date(self.supervisor().clock_ahead_seconds()));
+                mine_after(u32::try_from(behind).unwrap_or_default())
+            }
+            mined => mined,
+        }
     }
 
     /// Returns how far the date is ahead then, and the nodes that must learn it.
@@ -94,9 +112,13 @@ impl Testnet {
 
         let limits = self.supervisor().limits_to_send();
         if let Some(limit) = limits.get(index).filter(|_| node.pid.is_some()) {
-            self.client(&node)?.set_mining_limit(*limit).map_err(|error| Error::node(name, error))?;
+            self.send_limit(index, &self.client(&node)?, *limit).map_err(|error| Error::node(name, error))?;
         }
         Ok(Answer::Limited { node: name.to_owned(), rate })
+    }
+
+    fn send_limit(&self, node: usize, client: &Client, limit: Option<f64>) -> Result<(), ClientError> {
+        client.set_mining_limit(limit).map(drop).inspect_err(|_| self.supervisor().note_missed_limit(node))
     }
 
     pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
@@ -216,7 +238,7 @@ impl Testnet {
     }
 
     /// Makes all miners work at this share of their hash rates, from 0 to 1. A node that does not answer learns it
-    /// when it starts again. With `is_held`, the network's state names an attack as the cause;
+    /// when it answers again. With `is_held`, the network's state names an attack as the cause;
     /// [`attack::run`](crate::attack::run) pauses the miners without this call.
     pub fn set_speed(&self, speed: f64, is_held: bool) {
         let (limits, nodes) = {
@@ -227,9 +249,9 @@ impl Testnet {
         };
 
         thread::scope(|scope| {
-            for (node, limit) in nodes.iter().zip(limits) {
+            for (index, (node, limit)) in nodes.iter().zip(limits).enumerate() {
                 if let Some((client, limit)) = client(&self.layout, node).zip(limit) {
-                    threads::beside(scope, move || client.set_mining_limit(Some(limit)));
+                    threads::beside(scope, move || self.send_limit(index, &client, Some(limit)));
                 }
             }
         });

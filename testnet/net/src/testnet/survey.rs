@@ -9,7 +9,7 @@ use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::Client;
 use tally_rpc::node_file::RefusedBlock;
-use tally_testnet_core::state::{Agreement, INVALIDATED, NetworkState, NodeStatus, RefusedBranch, Tip};
+use tally_testnet_core::state::{Agreement, INVALIDATED, Mining, NetworkState, NodeStatus, RefusedBranch, Tip};
 use tally_testnet_core::topology::{self, Link};
 
 use crate::files::Layout;
@@ -17,6 +17,9 @@ use crate::network::{NodeState, Settings, State};
 use crate::nodes::homes::{self, Traversal};
 use crate::nodes::peers::Connections;
 use crate::nodes::{Health, Watch, client};
+
+/// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06).
+pub(super) const CHAIN_AHEAD: &str = "the newest blocks are dated ahead of this machine's clock";
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Survey {
@@ -52,7 +55,11 @@ impl Survey {
         let nodes: Vec<_> =
             processes.nodes.iter().zip(health).map(|(node, health)| status(node, health.as_ref())).collect();
 
-        let mut state = NetworkState::new(&nodes, links, processes.cut.len(), processes.mining);
+        let cannot_mine = |health: &Health| health.warnings.iter().any(|warning| warning.starts_with(CHAIN_AHEAD));
+        let is_blocked = self.answering().next().is_some() && health.iter().flatten().all(cannot_mine);
+        let mining = if is_blocked { Mining::ChainAheadOfClock } else { processes.mining };
+
+        let mut state = NetworkState::new(&nodes, links, processes.cut.len(), mining);
         state.own_programs = processes.own_programs.keys().copied().collect();
         state
     }

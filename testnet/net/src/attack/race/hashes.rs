@@ -1,6 +1,8 @@
 //! Measures the share of the hashes that the attacker really computes. A mining limit is only an upper bound, and on a
 //! busy computer the fastest miner is the first that cannot reach it.
 
+use tally_rpc::client::Client;
+
 use crate::attack::nodes::{Honest, NamedNode};
 
 /// Miners hash in batches, and do not start at the same instant. A shorter race would measure mostly that.
@@ -16,7 +18,7 @@ pub(super) struct HashCounts {
 impl HashCounts {
     /// `None` if a node does not answer.
     pub(super) fn read(attacker: &NamedNode, honest: &Honest) -> Option<HashCounts> {
-        let count = |node: &NamedNode| Some(node.client.mining_info().ok()?.miner.map_or(0, |miner| miner.hashes));
+        let count = |node: &NamedNode| Some(node.read(Client::mining_info).ok()?.miner.map_or(0, |miner| miner.hashes));
         let honest = honest.nodes.iter().map(|(node, _)| count(node)).collect::<Option<_>>()?;
         Some(HashCounts { attacker: count(attacker)?, honest })
     }

@@ -181,7 +181,7 @@ impl<'a, 'r> Race<'a, 'r> {
         loop {
             let payments = Payments::sign(&wallet, &self.settings.bob, fee_rate)?;
             let conflict = std::slice::from_ref(&payments.to_attacker.hex);
-            let verdicts = self.attacker.node.ask(|client| client.test_mempool_accept(conflict))?;
+            let verdicts = self.attacker.node.read(|client| client.test_mempool_accept(conflict))?;
 
             // After the time limit the node itself reports the error.
             if verdicts.iter().all(|verdict| verdict.allowed) || Instant::now() >= end {
@@ -352,7 +352,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let payment = payments.to_merchant.txid;
         let conflict = payments.to_attacker.txid;
         let double_spent = node.status_of(&payment, &conflict)? == PaymentStatus::Replaced;
-        let tips = node.ask(Client::chain_tips)?;
+        let tips = node.read(Client::chain_tips)?;
         let asked = node.name.clone();
 
         // This sync writes the loss into the wallet's file. So far only its cache knows the payment.
@@ -376,6 +376,7 @@ impl<'a, 'r> Race<'a, 'r> {
     pub(super) fn abandon(mut self) -> PaymentStatus {
         // Her node may be publishing, which would change the answer.
         self.attacker.stop();
+        self.honest.shorten_merchants_time_limit();
 
         let Some(payment) = self.state().payment else {
             return PaymentStatus::NotSent;

@@ -159,13 +159,17 @@ fn wait_for_supervisor(
     context: &mut AttackContext<'_>,
     is_done: impl Fn() -> Result<bool, Error>,
 ) -> Result<bool, Error> {
-    let end = Instant::now() + SUPERVISOR_LIMIT;
-    while Instant::now() < end {
+    let mut waited = Duration::ZERO;
+    while waited < SUPERVISOR_LIMIT {
+        let started = Instant::now();
         (context.look_after)()?;
         if is_done()? {
             return Ok(true);
         }
         context.interrupts.pause(LOOK_EVERY)?;
+
+        // A round in which the laptop slept must not use up the time: the supervisor has slept too.
+        waited += started.elapsed().min(SUPERVISOR_LIMIT / 2);
     }
     Ok(false)
 }

@@ -1,0 +1,77 @@
+//! Sends requests to the running `up`, which Ctrl-Z may have suspended.
+//!
+//! The system accepts connections for a suspended process, and keeps their requests until it continues. A payment would
+//! then be made long after its command was interrupted. So a harmless request always goes first.
+
+use std::process;
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use signal_hook::consts::SIGINT;
+use signal_hook::low_level::emulate_default_handler;
+use tally_net::files::{Error, Layout};
+use tally_process::lines::say;
+use tally_process::signals;
+use tally_room::access::{self, Client};
+use tally_testnet_core::answer::Answer;
+use tally_testnet_core::controls::Action;
+
+/// After this time without an answer, the user learns why nothing happens.
+const PATIENCE: Duration = Duration::from_secs(4);
+
+/// Long, because each attempt leaves a connection in the queue of the suspended process.
+const ASK_AGAIN_AFTER: Duration = Duration::from_secs(600);
+
+pub const UP_IS_SILENT: &str = "note: `testnet up` does not answer; if you pressed Ctrl-Z, type `fg` in its terminal";
+
+/// Whether a request was sent, and has no answer yet.
+static IS_PENDING: AtomicBool = AtomicBool::new(false);
+
+pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
+    send(layout, || access::ask(layout, action))
+}
+
+/// Sends a request that changes something, as soon as `up` answers.
+pub fn send<T>(layout: &Layout, request: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    wait_for_up(layout);
+    warn_on_interrupt();
+
+    IS_PENDING.store(true, Ordering::SeqCst);
+    let answer = request();
+    IS_PENDING.store(false, Ordering::SeqCst);
+    answer
+}
+
+/// Returns at once if no control room runs. The next request reports that.
+pub fn wait_for_up(layout: &Layout) {
+    if is_up_silent(layout) {
+        say(UP_IS_SILENT);
+        say("note: this command waits, and has sent nothing yet; Ctrl-C cancels it");
+        while is_silent_for(layout, ASK_AGAIN_AFTER) {}
+    }
+}
+
+pub fn is_up_silent(layout: &Layout) -> bool {
+    is_silent_for(layout, PATIENCE)
+}
+
+fn is_silent_for(layout: &Layout, limit: Duration) -> bool {
+    Client::of(layout).is_ok_and(|client| client.is_silent_for(limit))
+}
+
+fn warn_on_interrupt() {
+    static CATCH: Once = Once::new();
+    let warn = || {
+        if IS_PENDING.load(Ordering::SeqCst) {
+            say("warning: the request was sent, and may still be carried out; check before you repeat it");
+        }
+
+        // A shell leaves a loop only if the signal itself has ended the command.
+        let _ = emulate_default_handler(SIGINT);
+        process::exit(128 + SIGINT);
+    };
+
+    // If this fails, Ctrl-C ends the command without the warning.
+    CATCH.call_once(|| drop(signals::on_stop(warn)));
+}
