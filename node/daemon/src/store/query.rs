@@ -3,9 +3,9 @@
 
 use std::ops::RangeInclusive;
 
-use tally_node_core::chain::store::{IndexRecord, StoreError};
+use tally_node_core::chain::store::{ChainStore, IndexRecord, StoreError};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::transaction::{Coin, OutPoint};
+use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::index::{Range, Table, end_of};
@@ -35,6 +35,14 @@ pub enum QueryError {
 }
 
 impl Store {
+    /// `None` if its block is pruned.
+    pub fn transaction_at(&self, place: TransactionPlace) -> Result<Option<Transaction>> {
+        let hash = self.view().active(place.height)?;
+        let block = hash.map(|hash| self.block(&hash)).transpose()?.flatten();
+        let position = usize::try_from(place.position).unwrap_or(usize::MAX);
+        Ok(block.and_then(|block| block.transactions.get(position).cloned()))
+    }
+
     /// Stores everything so far, and then holds one state of the index for several reads.
     pub fn view(&self) -> View<'_> {
         // If the store has failed, the node is about to stop. Until then, the last state is good enough.

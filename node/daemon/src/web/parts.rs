@@ -454,6 +454,8 @@ pub(super) struct Piece {
     pub(super) rate: Option<FeeRate>,
     /// Without the change.
     pub(super) paid: Amount,
+    /// `alice → bob`, if one of them has a name.
+    pub(super) parties: Option<String>,
 }
 
 /// Up to this many transactions are drawn as coins. A single tile would be a blank rectangle.
@@ -470,7 +472,7 @@ pub(super) fn drawing(pieces: &Pieces, state: CoinState, block: Option<&BlockHas
             p.payments {
                 @for piece in &pieces.first {
                     a href=(transaction_path(&piece.txid, block)) title=(about(piece)) {
-                        (flow::coin(piece.paid, state, false)) span { "a payment of " (piece.paid.short()) " TALLY" }
+                        (flow::coin(piece.paid, state, false)) span { (piece.parties.as_deref().unwrap_or("a payment of")) " " (piece.paid.short()) " TALLY" }
                     }
                 }
             }
@@ -520,7 +522,8 @@ fn rectangle(tile: &Tile, class: &str) -> Markup {
 
 fn about(piece: &Piece) -> String {
     let rate = piece.rate.map(|known| format!(", {} notch/byte", rate(known))).unwrap_or_default();
-    format!("{}: {}{rate}", piece.txid, count(piece.size, "byte"))
+    let name = piece.parties.clone().unwrap_or_else(|| piece.txid.to_string());
+    format!("{name}: {}{rate}", count(piece.size, "byte"))
 }
 
 /// The fee rates at which a stronger colour begins, in notches per byte.

@@ -449,14 +449,19 @@ fn mark_spent(utxos: &mut [AddressUtxo], pool: &[Entry]) {
 const NEWEST_COINS: usize = 20;
 
 pub(super) async fn getaddresssummary(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let query = Query { limit: usize::MAX, ..Query::read(context, arguments)? };
+    json_of(&summarize(context, Query::read(context, arguments)?.addresses).await?)
+}
+
+/// The balance of these addresses together, with the mempool.
+pub(crate) async fn summarize(context: &Context, addresses: BTreeMap<LockHash, Address>) -> Result<AddressSummary> {
+    let query = Query { addresses, since: None, limit: usize::MAX, in_parts: false, after: None };
     let maturity = context.params.coinbase_maturity;
 
     // The store may need several views for a long history, so the confirmed coins cannot be read within one moment.
     for _ in 0..MAX_ATTEMPTS {
         let draft = at_one_moment(context, query.clone(), SummaryDraft::of_mempool).await?;
         if let Some(summary) = context.read(move |store| draft.add_confirmed(store, maturity)).await?? {
-            return json_of(&summary);
+            return Ok(summary);
         }
     }
     Err(blocks_come_too_fast())

@@ -1,7 +1,7 @@
 //! The methods, by area. A new one is a function in the file of its area, a line in [`call`], and its description in
 //! `tally_rpc::methods`.
 
-mod address;
+pub(crate) mod address;
 pub(crate) mod chain;
 mod check;
 pub(crate) mod fate;

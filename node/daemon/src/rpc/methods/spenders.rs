@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use tally_node_core::chain::Chain;
-use tally_node_core::chain::store::{ChainStore, StoreError};
+use tally_node_core::chain::store::StoreError;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
@@ -76,7 +76,7 @@ impl Search<'_> {
                     return Ok(Spender::After(after));
                 }
                 self.left -= 1;
-                let inputs = self.transaction_at(place)?.map(|found| found.inputs).unwrap_or_default();
+                let inputs = self.store.transaction_at(place)?.map(|found| found.inputs).unwrap_or_default();
                 let spends = inputs.iter().map(|input| input.outpoint).collect();
                 self.seen.insert(place, spends);
             }
@@ -93,7 +93,7 @@ impl Search<'_> {
         let Some(made) = self.store.view().transaction(&coin.txid)? else { return Ok(None) };
         let mut result = Spender::After(made);
         // A pruned node may lack the block.
-        let Some(maker) = self.transaction_at(made)? else { return Ok(Some(result)) };
+        let Some(maker) = self.store.transaction_at(made)? else { return Ok(Some(result)) };
         let Some(output) = maker.outputs.get(coin.index as usize) else { return Ok(None) };
 
         for _ in 0..ALL_CANDIDATES.div_ceil(CANDIDATES) {
@@ -101,13 +101,6 @@ impl Search<'_> {
             result = self.spender(coin, &output.lock, place)?;
         }
         Ok(Some(result))
-    }
-
-    fn transaction_at(&self, place: TransactionPlace) -> Result<Option<Transaction>, StoreError> {
-        let hash = self.store.view().active(place.height)?;
-        let block = hash.map(|hash| self.store.block(&hash)).transpose()?.flatten();
-        let position = usize::try_from(place.position).unwrap_or(usize::MAX);
-        Ok(block.and_then(|block| block.transactions.get(position).cloned()))
     }
 }
 

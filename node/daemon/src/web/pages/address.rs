@@ -12,6 +12,7 @@ use tally_primitives::names::Name;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 
+use super::person::{self, PersonsWallet};
 use super::{App, Asked};
 use crate::store::holdings::Holdings;
 use crate::store::query::View;
@@ -32,6 +33,8 @@ pub(super) struct AddressPage {
     address: Address,
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<Name>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    wallet: Option<PersonsWallet>,
     lock: LockHash,
     height: Height,
     balance: Amount,
@@ -98,7 +101,12 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
         Reading { view: &store.view(), unconfirmed, holdings }.page(address, before, page)
     });
     let page = read.await??;
-    Ok(AddressPage { name: app.owners().await?.of(&page.lock).cloned(), ..page })
+
+    let owners = app.owners().await?;
+    let name = owners.of(&page.lock).cloned();
+    let is_first_page = asked.before.is_none() && asked.page.is_none();
+    let wallet = if is_first_page { person::read(app, &page.address, owners).await? } else { None };
+    Ok(AddressPage { name, wallet, ..page })
 }
 
 /// The coins up to the end of a page, and one that shows whether the list goes on.
@@ -155,6 +163,7 @@ impl Reading<'_> {
         };
         Ok(AddressPage {
             name: None,
+            wallet: None,
             lock,
             height: holdings.height,
             balance: holdings.balance,
@@ -240,16 +249,25 @@ fn effect(entry: &Entry, lock: &LockHash, own: &BTreeMap<OutPoint, Amount>) -> (
 
 impl Page for AddressPage {
     fn title(&self) -> String {
-        self.name.as_ref().map_or_else(|| "Address".to_owned(), |name| format!("An address of {name}"))
+        match &self.name {
+            Some(name) if self.wallet.is_some() => format!("The wallet of {name}"),
+            Some(name) => format!("An address of {name}"),
+            None => "Address".to_owned(),
+        }
     }
 
     fn content(&self) -> Markup {
         html! {
+            @if let Some(wallet) = &self.wallet {
+                (wallet.markup())
+                h2 { "Its published address" }
+                p.faint { "The rest of this page is about this one address. Change goes to others." }
+            }
             div.panel {
                 dl {
                     dt { "Address" } dd.hash { (self.address) }
                     dt { "Lock" } dd.hash { (self.lock) }
-                    dt { "Balance" } dd {
+                    dt { @if self.wallet.is_some() { "At this address" } @else { "Balance" } } dd {
                         @if !self.whole_balance { span.warn { "at least " } }
                         strong { (parts::amount(self.balance)) } " in "
                         @if !self.all_coins { "more than " }

@@ -146,6 +146,7 @@ impl Body {
                 size,
                 rate: fee_of(position, transaction).map(|fee| FeeRate::of(fee, size)),
                 paid: owners.paid(transaction),
+                parties: owners.describe(transaction),
             }
         };
         let rest = payments().skip(MAX_TILES).map(|(_, transaction)| transaction.encoded_size()).sum();

@@ -102,6 +102,7 @@ impl MempoolPage {
             size: entry.size,
             rate: Some(rank.chunk_rate),
             paid: owners.paid(&entry.transaction),
+            parties: owners.describe(&entry.transaction),
         };
 
         let rest = order.iter().skip(MAX_TILES).map(|entry| entry.size).sum();

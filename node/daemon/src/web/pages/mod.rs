@@ -9,6 +9,7 @@ mod block;
 mod bytes;
 mod mempool;
 mod overview;
+mod person;
 mod spender;
 mod story;
 mod transaction;
@@ -65,11 +66,14 @@ impl App {
         Ok(names.unwrap_or_default())
     }
 
+    fn testnet_dir(&self) -> Option<PathBuf> {
+        self.names.as_deref()?.parent().filter(|_| self.context.params.is_local_testnet()).map(Path::to_owned)
+    }
+
     /// On a local testnet, the wallets beside the file of names list more addresses of their owners.
     async fn owners(&self) -> Result<Owners> {
         let names = self.names().await?;
-        let dir = self.names.as_deref().and_then(Path::parent).filter(|_| self.context.params.is_local_testnet());
-        let Some(dir) = dir.map(Path::to_owned) else { return Ok(names.into()) };
+        let Some(dir) = self.testnet_dir() else { return Ok(names.into()) };
 
         Ok(blocking(move || address_list::read_owners(&dir, names)).await?)
     }
