@@ -148,3 +148,27 @@ fn a_second_gift_keeps_the_home_node() {
     let first_asked = settings.lines().find_map(|line| line.strip_prefix("url = "));
     assert_eq!(first_asked, Some(net.report["nodes"][2]["rpc"].to_string().as_str()));
 }
+
+#[test]
+fn history_and_explorer_name_the_payer() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+    net.control(&["pay", "12.5"]);
+    net.control(&["mine"]);
+    assert_eq!(net.wallet("bob", &["history"])[0]["from"], "alice");
+
+    // Bob's change goes to another address, and is unconfirmed.
+    let fee = net.control(&["pay", "20", "--from", "bob", "--to", "alice"])["fee"].as_u64().expect("notches");
+    let left = 9925 * TALLY / 10 - fee;
+
+    let page = |path: &str| {
+        let url = format!("{}{path}", net.report["nodes"][0]["web"].as_str().expect("an explorer"));
+        ureq::get(url).call().expect("a page").body_mut().read_to_string().expect("text")
+    };
+    assert!(page("/block/1").contains("alice → bob 12.5 TALLY"));
+
+    let bobs = page("/search?q=bob");
+    for text in [&format!("{}.{:08}", left / TALLY, left % TALLY), "bob → alice", "alice → bob"] {
+        assert!(bobs.contains(text), "{text}: {bobs}");
+    }
+}

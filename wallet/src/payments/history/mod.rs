@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `entries` | the list, with the transactions that no node has |
 //! | `details` | the label, the recipients and the memo of an entry |
+//! | `payers` | who has paid the wallet |
 //! | `rewards` | which entries are block rewards |
 
 mod details;
 mod entries;
+mod payers;
 mod rewards;
 
 use std::collections::BTreeMap;
@@ -23,6 +25,7 @@ use crate::sources::{Nodes, NodesError};
 pub use details::{label_of, memo_of, needs_details, read_details, recipients_of};
 pub use entries::payees_of;
 pub(super) use entries::{Payees, list_entries, notes_of_ended};
+pub use payers::find_payers;
 pub use rewards::find_rewards;
 
 /// The confirmed transaction that has settled a finished order.

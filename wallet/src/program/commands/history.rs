@@ -13,7 +13,9 @@ use tally_primitives::units::{Amount, Height};
 
 use super::{Printed, look, to_json};
 use crate::ledger::{Entry, Net, Snapshot, sum};
-use crate::payments::history::{find_rewards, label_of, memo_of, needs_details, read_details, recipients_of};
+use crate::payments::history::{
+    find_payers, find_rewards, label_of, memo_of, needs_details, read_details, recipients_of,
+};
 use crate::payments::{OnlineWallet, few};
 use crate::policies::UnixTime;
 use crate::program::formats::{render, text_or};
@@ -59,6 +61,9 @@ struct Labelled<'a> {
     /// The names of those who were paid.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     to: Vec<String>,
+    /// The person of a local testnet who has paid the wallet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
     #[serde(rename = "reward", skip_serializing_if = "core::ops::Not::not")]
     is_reward: bool,
 }
@@ -72,6 +77,11 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
     read_details(&mut wallet, &synced, &mut nodes, &unread);
     let rewards = find_rewards(&wallet, &mut nodes, &synced.snapshot);
 
+    // Elsewhere, a name stands for one address, and hardly any payer would be known.
+    let is_testnet = context.testnet().is_some();
+    let has_payer = |entry: &&Entry| is_testnet && !entry.is_ours && !rewards.contains(&entry.txid);
+    let payers = find_payers(&wallet, &mut nodes, &owners, entries.iter().copied().filter(has_payer));
+
     let names_in = |entry: &Entry| {
         let paid = recipients_of(&wallet, entry).into_iter().filter(|_| entry.is_ours);
         paid.filter_map(|address| owners.of(&address.lock)).map(ToString::to_string).collect()
@@ -81,6 +91,7 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
         .map(|entry| Labelled {
             label: label_of(&wallet, entry),
             to: names_in(entry),
+            from: payers.get(&entry.txid).map(ToString::to_string),
             is_reward: rewards.contains(&entry.txid),
             entry,
         })
@@ -90,10 +101,18 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
 }
 
 fn render_history(shown: &[Labelled<'_>]) -> String {
-    // Rewards share the column of the recipients, because 80 columns have no room for another one.
-    let kind = if shown.iter().any(|shown| shown.is_reward) { "kind" } else { "" };
+    // Payers, recipients and rewards share one column, because 80 columns have no room for another one.
+    let has_payers = shown.iter().any(|shown| shown.from.is_some());
+    let has_recipients = shown.iter().any(|shown| !shown.to.is_empty());
+    let party = match (has_payers, has_recipients) {
+        (true, true) => "from/to",
+        (true, false) => "from",
+        (false, true) => "to",
+        (false, false) if shown.iter().any(|shown| shown.is_reward) => "kind",
+        (false, false) => "",
+    };
 
-    let row = |Labelled { entry, label, to, is_reward }: &Labelled<'_>| {
+    let row = |Labelled { entry, label, to, from, is_reward }: &Labelled<'_>| {
         [
             entry.time.to_string(),
             entry.net.to_string(),
@@ -101,7 +120,7 @@ fn render_history(shown: &[Labelled<'_>]) -> String {
             text_or(&entry.height, "-"),
             entry.confirmations.to_string(),
             entry.txid.to_string(),
-            if *is_reward { "(reward)".to_owned() } else { few(to, 2) },
+            if *is_reward { "(reward)".to_owned() } else { from.clone().unwrap_or_else(|| few(to, 2)) },
             text_or(label, ""),
             if entry.is_unsent { "not sent yet; the wallet tries again".to_owned() } else { text_or(&entry.ended, "") },
         ]
@@ -113,8 +132,8 @@ fn render_history(shown: &[Labelled<'_>]) -> String {
         ">height",
         ">confirmations",
         "transaction",
+        party,
         // An empty column would only make the table wider.
-        if shown.iter().any(|shown| !shown.to.is_empty()) { "to" } else { kind },
         if shown.iter().any(|shown| shown.label.is_some()) { "label" } else { "" },
         if shown.iter().any(|shown| shown.entry.ended.is_some() || shown.entry.is_unsent) { "note" } else { "" },
     ];
