@@ -3,20 +3,23 @@
 
 use clap::Command;
 use clap::error::ErrorKind;
-use tally_process::tally::{TALLY, commands_in};
+use tally_process::tally::TALLY;
 use tally_process::{shell, testnet};
 use tally_rpc::methods::Method;
 
 /// The words of a command line after `tally`.
 pub type Words<'a> = Vec<&'a str>;
 
+/// The same with words that the user has not typed.
+pub type CommandLine = Vec<String>;
+
 #[derive(Debug, PartialEq, Eq)]
 pub enum Guess<'a> {
     Run(Words<'a>),
-    /// The word that is not a command, and the right commands for a shell.
+    /// The word that is not a command, and what it may mean. Print only what [`advice`] makes of that.
     Hint {
         unknown: &'a str,
-        commands: Vec<String>,
+        commands: Vec<CommandLine>,
     },
 }
 
@@ -41,11 +44,11 @@ pub fn without_program<'a>(all: &'a Command, line: &[&'a str]) -> Option<Guess<'
         return Some(Guess::Run(only.clone()));
     }
 
-    let mut commands: Vec<String> = meant.iter().map(|words| for_shell(words)).collect();
+    let mut commands: Vec<CommandLine> = meant.iter().map(|words| owned(words)).collect();
     if !meant.iter().any(|words| parse(all, words).is_ok())
         && let Some(command) = tally_testnet::commands::guesses::meant(&typed.line())
     {
-        commands = vec![commands_in(&format!("`{command}`")).into_owned()];
+        commands = vec![command];
     }
     if !commands.is_empty() {
         return Some(Guess::Hint { unknown, commands });
@@ -66,6 +69,13 @@ pub fn in_program<'a>(program: &str, line: &[&'a str]) -> Option<Guess<'a>> {
             return typed.hint(&sending(payment, &typed.options)?);
         }
         ("wallet", ["getnewaddress"]) => return typed.hint(&NEW_ADDRESS),
+        ("wallet", ["bumpfee", txid @ ..]) => return typed.hint(&joined(&["wallet", "bump"], txid)),
+        ("wallet", ["createwallet"]) => return typed.hint(&["wallet", "create"]),
+        ("wallet", &["createwallet", name]) => {
+            return typed
+                .hints(&[&["testnet", "person", name], &["wallet", "create", "-w", &format!("{name}.wallet")]]);
+        }
+        ("testnet", ["accounts"]) => return typed.hints(&[&["wallet", "-w", "alice", "name"], &["show", "alice"]]),
         ("wallet", &[question]) if is_bitcoin_question(question) => vec!["wallet", wallet_reading(question)?],
         ("wallet", ["status" | "info"]) => vec!["wallet", "balance"],
         ("wallet", &["tx", id]) => vec!["wallet", "transaction", id],
@@ -89,13 +99,37 @@ pub fn in_program<'a>(program: &str, line: &[&'a str]) -> Option<Guess<'a>> {
     Some(typed.run(&command))
 }
 
+/// The guesses that the parser accepts, for a shell. If it accepts none, the help of their commands.
+pub fn advice(all: &Command, commands: &[CommandLine]) -> String {
+    let guesses = commands.iter().map(|command| Words::from_iter(command.iter().map(String::as_str)));
+    let (mut advised, refused): (Vec<Words>, Vec<Words>) = guesses.partition(|words| is_accepted(all, words));
+    if advised.is_empty() {
+        advised = refused.iter().map(|words| help_for(all, words)).collect();
+    }
+
+    Vec::from_iter(advised.iter().map(|words| for_shell(words))).join(" or ")
+}
+
+/// The command line that explains the command in these words.
+fn help_for<'a>(all: &Command, words: &[&'a str]) -> Words<'a> {
+    let mut level = all;
+    let mut line = Vec::new();
+    for word in words {
+        if let Some(inner) = level.find_subcommand(word) {
+            level = inner;
+            line.push(*word);
+        }
+    }
+    joined(&line, &["--help"])
+}
+
 const NEW_ADDRESS: [&str; 3] = ["wallet", "address", "--new"];
 
 /// For cpuminer's `--benchmark`. Of the other options, only the number of threads means the same to `miner bench`.
 fn benchmark<'a>(options: &[&'a str]) -> Guess<'a> {
     let threads = options.windows(2).find(|pair| ["-t", "--threads"].contains(&pair[0]));
     let threads = threads.map(|pair| vec!["--threads", pair[1]]).unwrap_or_default();
-    Guess::Hint { unknown: "--benchmark", commands: vec![for_shell(&joined(&["miner", "bench"], &threads))] }
+    Guess::Hint { unknown: "--benchmark", commands: vec![owned(&joined(&["miner", "bench"], &threads))] }
 }
 
 /// A command line with all options at its end, where every program accepts them.
@@ -118,7 +152,12 @@ impl<'a> Typed<'a> {
 
     /// Names a command that changes something.
     fn hint(&self, command: &[&'a str]) -> Option<Guess<'a>> {
-        Some(Guess::Hint { unknown: self.words.first()?, commands: vec![for_shell(&joined(command, &self.options))] })
+        self.hints(&[command])
+    }
+
+    fn hints(&self, commands: &[&[&str]]) -> Option<Guess<'a>> {
+        let commands = commands.iter().map(|command| owned(&joined(command, &self.options))).collect();
+        Some(Guess::Hint { unknown: self.words.first()?, commands })
     }
 
     /// Runs a command that only reads, unless the options could make it write, as in `address --new`.
@@ -127,7 +166,7 @@ impl<'a> Typed<'a> {
         let may_write = command.first() == Some(&"wallet") && count_harmless(&self.options) < self.options.len();
 
         match self.words.first() {
-            Some(&unknown) if may_write => Guess::Hint { unknown, commands: vec![for_shell(&line)] },
+            Some(&unknown) if may_write => Guess::Hint { unknown, commands: vec![owned(&line)] },
             _ => Guess::Run(line),
         }
     }
@@ -149,6 +188,7 @@ fn reading<'a>(words: &[&'a str]) -> Option<Words<'a>> {
         ["block" | "blocks" | "tip" | "height" | "genesis" | "mempool" | "tx" | "transaction" | "coin", ..] => {
             joined(&["show"], words)
         }
+        ["receipt", ref txid @ ..] => joined(&["show", "tx"], txid),
         ["chain" | "blockchain"] => vec!["show"],
         ["fee" | "fees"] => vec!["show", "mempool"],
         ["status" | "info" | "nodes" | "ps"] => vec!["testnet", "status"],
@@ -196,11 +236,11 @@ fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
     let known = match typed.words[..] {
         ["send" | "pay" | "transfer" | "sendtoaddress", ref payment @ ..] => sending(payment, &typed.options),
         ["getnewaddress"] => Some(NEW_ADDRESS.to_vec()),
+        ["mine" | "generate", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
         [method, ..] if is_method(TALLY, method) => Some(joined(&["node", "rpc"], &typed.words)),
-        ["mine", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
         _ => None,
     };
-    let is_valid = |words: &Words| matches!(parse(all, words), Ok(()) | Err(ErrorKind::DisplayHelp));
+    let is_valid = |words: &Words| is_accepted(all, words);
     if let Some(line) = known.map(|command| joined(&command, &typed.options)).filter(is_valid) {
         return vec![line];
     }
@@ -246,7 +286,7 @@ fn suits_send(options: &[&str]) -> bool {
 }
 
 /// The commands of the programs that are one typo away.
-fn corrections(all: &Command, typed: &Typed) -> Vec<String> {
+fn corrections(all: &Command, typed: &Typed) -> Vec<CommandLine> {
     let line = typed.line();
     let Some((unknown, rest)) = line.split_first() else { return Vec::new() };
 
@@ -254,7 +294,7 @@ fn corrections(all: &Command, typed: &Typed) -> Vec<String> {
     for program in all.get_subcommands() {
         let names = program.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name);
         let similar = names.filter(|name| is_typo(unknown, name));
-        commands.extend(similar.map(|name| for_shell(&joined(&[program.get_name(), name], rest))));
+        commands.extend(similar.map(|name| owned(&joined(&[program.get_name(), name], rest))));
     }
     commands
 }
@@ -300,8 +340,16 @@ fn is_reading_method(word: &str) -> bool {
     word.starts_with("get") && Method::find(word).is_some()
 }
 
+fn is_accepted(all: &Command, words: &[&str]) -> bool {
+    matches!(parse(all, words), Ok(()) | Err(ErrorKind::DisplayHelp))
+}
+
 fn parse(all: &Command, words: &[&str]) -> Result<(), ErrorKind> {
     all.clone().try_get_matches_from(joined(&[TALLY], words)).map(drop).map_err(|error| error.kind())
+}
+
+fn owned(words: &[&str]) -> CommandLine {
+    words.iter().map(ToString::to_string).collect()
 }
 
 fn for_shell(words: &[&str]) -> String {

@@ -58,7 +58,7 @@ fn resolve(call: Call) -> Result<Call, ExitCode> {
         Some(Guess::Run(words)) => Ok(Call::of([TALLY].into_iter().chain(words).map(OsString::from).collect())),
         Some(Guess::Hint { unknown, commands }) => {
             let name = call.program.map_or_else(|| TALLY.to_owned(), tally::typed);
-            let hint = format!("try {}", commands.join(" or "));
+            let hint = format!("try {}", guesses::advice(&cli::command(), &commands));
             lines::failure(&format!("{name} has no command '{unknown}'"), Some(&hint));
             Err(ExitCode::from(2))
         }

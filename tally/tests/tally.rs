@@ -267,3 +267,20 @@ fn show_follows_a_payment_through_a_fee_bump() {
     drop(up.stdin.take());
     assert!(up.wait().expect("it ends").success());
 }
+
+#[test]
+fn an_unknown_command_ends_with_everyday_commands() {
+    let directory = directory_below_no_testnet();
+    for (level, last) in
+        [("", "miner"), ("testnet", "save"), ("wallet", "coins"), ("wallet swap", "next"), ("miner", "kernels")]
+    {
+        let words: Vec<&str> = level.split_whitespace().chain(["xylophone"]).collect();
+        let (is_done, _, stderr) = tally(directory.path(), &words);
+
+        let last_row = stderr.lines().last().expect("an error");
+        assert!(!is_done && last_row.starts_with(&format!("  {last} ")), "{stderr}");
+    }
+
+    let (_, _, stderr) = tally(directory.path(), &["testnet", "start", "--accounts", "5"]);
+    assert!(!stderr.contains("testnet up --accounts"), "{stderr}");
+}

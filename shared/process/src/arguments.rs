@@ -28,9 +28,11 @@ pub fn parse_from<C: Parser>(arguments: impl IntoIterator<Item = OsString>) -> C
     try_parse(arguments).unwrap_or_else(|error| exit(&error))
 }
 
-/// Ends the program after wrong usage or `--help`. On a terminal, wrong usage looks like every other error.
+/// Ends the program after wrong usage or `--help`. On a terminal, wrong usage looks like every other error, and an
+/// unknown command always does.
 pub fn exit(error: &Error) -> ! {
-    if is_help(error) || !error.use_stderr() || !io::stderr().is_terminal() {
+    let is_ours = io::stderr().is_terminal() || error.kind() == ErrorKind::InvalidSubcommand;
+    if is_help(error) || !error.use_stderr() || !is_ours {
         error.exit();
     }
 
@@ -47,8 +49,32 @@ pub fn problem(error: &Error) -> String {
     line.strip_prefix("error: ").unwrap_or(&line).to_owned()
 }
 
-/// A similar command or option if there is one, else the help of the command.
+/// After an unknown command, the advice ends with the everyday commands.
 fn advice(error: &Error) -> String {
+    let tip = tip(error);
+    match error.get(ContextKind::Custom) {
+        Some(ContextValue::Strings(rows)) => format!("{tip}. The everyday commands are:\n  {}", rows.join("\n  ")),
+        _ => tip,
+    }
+}
+
+/// Adds the everyday commands of the level at which a command is unknown. The error's usage names that level.
+fn with_everyday_commands(all: &Command, mut error: Error) -> Error {
+    if error.kind() != ErrorKind::InvalidSubcommand {
+        return error;
+    }
+
+    let usage = error.get(ContextKind::Usage).map(ToString::to_string).unwrap_or_default();
+    let level = command_in(&usage).split(' ').fold(all, |level, word| level.find_subcommand(word).unwrap_or(level));
+    let rows = help::everyday_commands(level);
+    if !rows.is_empty() {
+        error.insert(ContextKind::Custom, ContextValue::Strings(rows));
+    }
+    error
+}
+
+/// A similar command or option if there is one, else the help of the command.
+fn tip(error: &Error) -> String {
     let text = error.render().to_string();
     let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
     if let Some(tip) = tips.find(|tip| tip.contains("exist")) {
@@ -94,7 +120,9 @@ fn checked<T>(
         Err(error) if is_help(&error) => Err(help_for(describe(), arguments).unwrap_or(error)),
         result => result.map_err(|error| {
             let error = harmless(arguments, error, |clean| read(clean).err());
-            explain_hyphen(&mut describe(), arguments, without_wrong_tips(error))
+            let mut command = describe();
+            let error = with_everyday_commands(&command, without_wrong_tips(error));
+            explain_hyphen(&mut command, arguments, error)
         }),
     }
 }

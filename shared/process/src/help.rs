@@ -16,6 +16,7 @@ use clap::{Arg, Command};
 use tally_primitives::printable::one_line;
 use terminal_size::{Width, terminal_size};
 
+use crate::table::Table;
 use crate::tally::{PROGRAMS, TALLY};
 use crate::wrap::fill_lines;
 
@@ -132,6 +133,13 @@ fn short_page(command: &Command, usage: &str, width: usize) -> String {
     page.add_examples(command);
     page.lines.extend([String::new(), "--help explains everything.".to_owned()]);
     page.lines.join("\n")
+}
+
+/// The commands that `-h` describes, as the rows of a table.
+pub(crate) fn everyday_commands(command: &Command) -> Vec<String> {
+    let first_group = command_groups(command).into_iter().take(1).flat_map(|(_, commands)| commands);
+    let everyday = first_group.filter(|inner| !matches!(inner.get_name(), "help" | "completions"));
+    Table::new(everyday.map(|inner| [inner.get_name().to_owned(), summary(&about(inner))])).lines()
 }
 
 /// A name or an example, and its description.

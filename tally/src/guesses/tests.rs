@@ -1,7 +1,7 @@
 use tally_process::tally::PROGRAMS;
 use tally_testing::isolated;
 
-use super::{Guess, in_program, without_program};
+use super::{Guess, advice, in_program, without_program};
 use crate::cli::command;
 
 /// What happens to the words after `tally`.
@@ -15,7 +15,7 @@ fn outcome(line: &str) -> String {
 
     match guess {
         Some(Guess::Run(words)) => format!("runs {}", words.join(" ")),
-        Some(Guess::Hint { commands, .. }) => commands.join(" or "),
+        Some(Guess::Hint { commands, .. }) => advice(&all, &commands),
         None => "no guess".to_owned(),
     }
 }
@@ -26,6 +26,7 @@ fn a_guess_that_only_reads_runs() {
         ("mempool", "show mempool"),
         ("block 5 --raw", "show block 5 --raw"),
         ("tx 1065", "show tx 1065"),
+        ("receipt 0d1ac708", "show tx 0d1ac708"),
         ("#5", "show #5"),
         ("c9a6", "show c9a6"),
         ("balance", "wallet balance"),
@@ -63,6 +64,9 @@ fn a_guess_that_changes_something_is_a_hint() {
         ("pay 5 --to carol", "testnet pay 5 --to carol"),
         ("wallet pay bob 5", "wallet send bob 5"),
         ("mine 5", "testnet mine --blocks 5"),
+        ("generate 5", "testnet mine --blocks 5"),
+        ("attack 51", "testnet attack --share 51%"),
+        ("wallet bumpfee 0d1ac708", "wallet bump 0d1ac708"),
         ("node stop", "node rpc stop"),
         ("sendrawtransaction 00", "node rpc sendrawtransaction 00"),
         ("wallet getnewaddress", "wallet address --new"),
@@ -90,12 +94,25 @@ fn a_hint_never_pays_more_than_was_typed() {
         ("send carol --yes", "`tally wallet send carol --yes`"),
         ("send carol", "`tally wallet send carol 12.5`"),
         ("pay 3 carol --yes", "`tally wallet send carol 3 --yes`"),
-        ("pay carol 5 --from=bob", "`testnet pay 5 --to carol \"--from=bob\"`"),
+        ("pay carol 5 --from=bob", "`tally testnet pay 5 --to carol \"--from=bob\"`"),
         ("wallet pay --yes carol 3", "no guess"),
         ("wallet pay 5 --from bob", "no guess"),
         ("wallet pay carol 5 --dir net", "no guess"),
     ] {
         assert_eq!(outcome(typed), meant, "{typed}");
+    }
+}
+
+#[test]
+fn a_refused_guess_is_never_printed() {
+    for (typed, advised) in [
+        ("attack --hashrate 51", "testnet attack --help"),
+        ("statsu --wide", "testnet status --help"),
+        ("wallet getnewaddress --type bech32", "wallet address --help"),
+        ("testnet accounts --dir net", "show alice --dir net"),
+        ("wallet createwallet dave --dir net", "testnet person dave --dir net"),
+    ] {
+        assert_eq!(outcome(typed), format!("`tally {advised}`"));
     }
 }
 

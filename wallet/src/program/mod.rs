@@ -198,6 +198,7 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
         ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
             let _ = error.print();
         }
+        ErrorKind::InvalidSubcommand if local::usage_hint(error, words).is_none() => arguments::exit(error),
         _ => {
             lines::say(&format!("error: {}", arguments::problem(error)));
 

@@ -40,7 +40,7 @@ use tally_primitives::human::HashRate;
 use tally_primitives::names::Name;
 use tally_process::help::{self, Groups};
 use tally_process::testnet::elsewhere;
-use tally_process::{arguments, lines};
+use tally_process::{arguments, lines, shell};
 use tally_room::remote::{self, WatchArgs};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::words::whole;
@@ -92,7 +92,11 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
     let arguments = Vec::from_iter(arguments);
     arguments::try_parse(arguments.clone()).map_err(|error| {
         let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
-        let Some(meant) = guesses::meant(&words).filter(|_| error.use_stderr()) else { arguments::exit(&error) };
+        let is_accepted = |meant: &Vec<String>| arguments::try_parse::<Args>(meant.iter().map(OsString::from)).is_ok();
+        let meant = guesses::meant(&words).filter(|meant| error.use_stderr() && is_accepted(meant));
+        let Some(meant) = meant else { arguments::exit(&error) };
+
+        let meant = Vec::from_iter(meant.iter().map(shell::word)).join(" ");
         Error::bad(arguments::problem(&error)).with_hint(&format!("try `{meant}`"))
     })
 }
