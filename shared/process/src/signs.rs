@@ -17,7 +17,7 @@ const ASCII: [(&str, char); 15] = [
     ("┌├└┬", '+'),
     ("─", '-'),
     ("╌░…", '.'),
-    ("│", '|'),
+    ("│·", '|'),
     ("►", '>'),
     ("█■", '#'),
     ("□", '='),
@@ -46,9 +46,12 @@ pub fn bar(share: f64, columns: u8) -> String {
 
 /// A drawing as the terminal can show it: in ASCII, unless the locale has UTF-8.
 pub fn shown(drawing: &str) -> Cow<'_, str> {
+    if has_unicode() { drawing.into() } else { in_ascii(drawing).into() }
+}
+
+pub(crate) fn has_unicode() -> bool {
     let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find_map(variable).unwrap_or_default();
-    let has_unicode = cfg!(windows) || locale.to_string_lossy().to_ascii_lowercase().replace('-', "").contains("utf8");
-    if has_unicode { drawing.into() } else { in_ascii(drawing).into() }
+    cfg!(windows) || locale.to_string_lossy().to_ascii_lowercase().replace('-', "").contains("utf8")
 }
 
 fn in_ascii(drawing: &str) -> String {

@@ -1,7 +1,7 @@
 //! Breaks long lines between words. A terminal breaks them at its last column, also in the middle of an id.
 //!
 //! A command is never broken, because a shell would run a pasted half of it. If it is longer than a line, it begins
-//! on a new one. JSON, drawings and lines that are redrawn stay as they are, and a table breaks only in its last
+//! on a new one. JSON and drawings stay as they are, a line of progress is cut, and a table breaks only in its last
 //! column.
 
 use std::borrow::Cow;
@@ -11,8 +11,8 @@ use serde::de::IgnoredAny;
 use tally_primitives::printable::one_line;
 use terminal_size::{Height, Width, terminal_size_of};
 
-use crate::table;
 use crate::tally::{PROGRAMS, TALLY};
+use crate::{signs, table};
 
 /// These stay alone at the left edge: the further lines of their message are indented.
 const LABELS: [&str; 4] = ["error: ", "hint: ", "warning: ", "note: "];
@@ -23,7 +23,11 @@ const GAP: &str = "  ";
 /// A narrower column of text is harder to read than a line that the terminal breaks.
 const MIN_COLUMNS: usize = 20;
 
-/// A text for standard output. It stays as it is, unless that is a terminal which knows its width.
+/// Erases the line. It begins a line of progress, which takes the place of the last one.
+const REDRAW: &str = "\r\x1b[K";
+
+/// A text for standard output. It stays as it is, unless that is a terminal which knows its width. Without UTF-8, that
+/// also gets three dots for an ellipsis.
 pub fn for_stdout(text: &str) -> Cow<'_, str> {
     for_terminal(text, terminal_size_of(io::stdout()))
 }
@@ -34,15 +38,20 @@ pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
 }
 
 fn for_terminal(text: &str, size: Option<(Width, Height)>) -> Cow<'_, str> {
-    match size {
-        Some((Width(columns), _)) => Cow::Owned(to_width(text, columns.into())),
-        None => Cow::Borrowed(text),
-    }
+    let Some((Width(columns), _)) = size else { return Cow::Borrowed(text) };
+
+    let ellipsis = if signs::has_unicode() || is_json(text) { "…" } else { "..." };
+    Cow::Owned(to_width(&text.replace('…', ellipsis), columns.into()))
 }
 
 fn to_width(text: &str, columns: usize) -> String {
     if is_json(text) {
         return text.to_owned();
+    }
+
+    // Only the last row of a broken line would be erased. Some terminals break it as soon as the last column is full.
+    if let Some(progress) = text.strip_prefix(REDRAW).filter(|progress| !progress.contains('\n')) {
+        return REDRAW.chars().chain(progress.chars().take(columns.saturating_sub(1))).collect();
     }
 
     let mut wrapped = String::with_capacity(text.len());

@@ -4,7 +4,7 @@ use std::io;
 
 use tally_primitives::human::ShortId;
 use tally_process::table::Table;
-use tally_process::wrap::fill_lines;
+use tally_process::wrap::{self, fill_lines};
 use terminal_size::{Width, terminal_size_of};
 
 const INDENT: &str = "  ";
@@ -13,7 +13,7 @@ const INDENT: &str = "  ";
 pub fn render<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let table = Columns::new(heading, rows);
     match terminal_size_of(io::stdout()) {
-        Some((Width(width), _)) => table.fitted_to(width.into()),
+        Some((Width(width), _)) => table.fitted_to(width.into(), &wrap::for_stdout("…")),
         None => table.layout().lines(),
     }
     .join("\n")
@@ -55,11 +55,15 @@ impl Columns {
     }
 
     /// Shortens ids and times. Columns that still do not fit move below their row, so no amount, address or label is
-    /// ever cut.
-    fn fitted_to(mut self, width: usize) -> Vec<String> {
+    /// ever cut. A terminal without UTF-8 has a wider `ellipsis`.
+    fn fitted_to(mut self, width: usize, ellipsis: &str) -> Vec<String> {
         self.columns.retain(|column| !column.is_empty());
         if self.layout().width() > width {
             self.columns.iter_mut().for_each(Column::shorten);
+        }
+
+        for cell in self.columns.iter_mut().flat_map(|column| &mut column.cells) {
+            *cell = cell.replace('…', ellipsis);
         }
 
         let mut moved = Vec::new();

@@ -76,3 +76,8 @@ fn filled_lines_count_columns_and_keep_words_whole() {
     assert_eq!(fill_lines(["one", "two", "a", "b", "c"], 7, "    "), ["one two", "    a b", "    c"]);
     assert!(fill_lines("".split_whitespace(), 7, "").is_empty());
 }
+
+#[test]
+fn a_line_of_progress_is_cut() {
+    assert_eq!(to_width("\r\x1b[KMeasuring ███░░░ 5 s left", 14), "\r\x1b[KMeasuring ███");
+}

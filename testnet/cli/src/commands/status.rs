@@ -18,10 +18,10 @@ use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_process::files::is_held;
 use tally_process::lines::say;
-use tally_process::shell;
 use tally_process::table::Table;
 use tally_process::tally::commands_in;
 use tally_process::testnet::NODE_LOCK_FILE;
+use tally_process::{shell, wrap};
 use tally_room::access::ControlFile;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
@@ -79,7 +79,7 @@ fn print_text(report: &Report) -> Result<(), Error> {
     let columns = if io::stdout().is_terminal() { Size::of_stdout().columns } else { usize::MAX };
 
     let mut lines = report.state_lines();
-    lines.extend(table_within(report, Colours::of_stdout(), columns));
+    lines.extend(table_with_ellipsis(report, Colours::of_stdout(), columns, &wrap::for_stdout("…")));
     lines.extend(report.call_lines());
     lines.extend(report.warnings().into_values());
     lines.extend(match &report.web {
@@ -240,9 +240,15 @@ pub fn table(report: &Report, colours: Colours) -> Vec<String> {
 /// The same for a terminal with this many columns. Less important texts are shortened until the table fits. Numbers are
 /// never cut.
 pub fn table_within(report: &Report, colours: Colours, columns: usize) -> Vec<String> {
+    table_with_ellipsis(report, colours, columns, "…")
+}
+
+/// A terminal without UTF-8 has a wider `ellipsis`.
+fn table_with_ellipsis(report: &Report, colours: Colours, columns: usize, ellipsis: &str) -> Vec<String> {
     let headings = ["node", "peers", "height", "tip", "mempool", "RPC", "pid"].map(str::to_owned);
     let mut rows: Vec<[String; 7]> = std::iter::once(headings).chain(report.nodes.iter().map(cells)).collect();
-    let layout = |rows: &[[String; 7]]| Table::new(rows).align_right(|column| RIGHT[column]);
+    let as_shown = |row: &[String; 7]| row.each_ref().map(|cell| cell.replace('…', ellipsis));
+    let layout = |rows: &[[String; 7]]| Table::new(rows.iter().map(as_shown)).align_right(|column| RIGHT[column]);
     for shorten in [without_scheme as fn(&mut [String; 7]), with_short_tip, without_machine] {
         if INDENT.len() + layout(&rows).width() <= columns {
             break;

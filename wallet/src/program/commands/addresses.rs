@@ -10,10 +10,13 @@ use serde::{Serialize, Serializer};
 use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
+use tally_primitives::printable::one_line;
 use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint};
 use tally_primitives::units::{Amount, AmountParseError};
 use tally_process::lines::is_capable;
 use tally_process::shell;
+use tally_process::{signs, table};
+use terminal_size::{Width, terminal_size_of};
 
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
@@ -159,7 +162,7 @@ pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     let uri = request.to_string();
     // A file or another program has no use for a picture.
     let is_shown = !options.no_qr && !context.json && is_capable(&io::stdout());
-    let code = is_shown.then(|| formats::for_terminal(&request.for_code())).flatten();
+    let code = is_shown.then(|| qr_code(context, &request)).flatten();
     let label = wallet.file.state().address_labels.get(&address.lock).cloned();
     let mut lines: Vec<String> = code.into_iter().chain([address.to_string()]).collect();
     if let Some(amount) = amount {
@@ -168,6 +171,23 @@ pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     }
     lines.extend(label.as_ref().map(|label| format!("Label   {label}")));
     Ok(Printed::new(context, &ShownRequest { address, amount, label, uri }, lines.join("\n")))
+}
+
+/// A code with broken lines or other signs cannot be scanned, so it is left out.
+fn qr_code(context: &Context, request: &PaymentRequest) -> Option<String> {
+    let code = formats::for_terminal(&request.for_code())?;
+    let width = table::width(&one_line(code.lines().next()?));
+
+    let need = if signs::shown("█").is_ascii() {
+        "a locale with UTF-8".to_owned()
+    } else if terminal_size_of(io::stdout()).is_some_and(|(Width(columns), _)| usize::from(columns) < width) {
+        format!("a terminal with {width} columns")
+    } else {
+        return Some(code);
+    };
+
+    context.notices.note(format_args!("the QR code needs {need}"));
+    None
 }
 
 /// The address that has this label already, or else one without a label.
