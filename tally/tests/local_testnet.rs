@@ -6,6 +6,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use tally_primitives::params::Params;
 use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
 use tally_testing::port::ClosedPort;
 
@@ -138,6 +139,30 @@ fn the_miner_finds_the_node_of_a_network() {
     let closed = ClosedPort::hold();
     shell.check(&format!("{mine} devnet --rpc {}", closed.address), 5, &closed.url());
     shell.check(&format!("{mine} local --rpc {}", closed.address), 2, "takes no --rpc");
+}
+
+#[test]
+fn a_waiting_miner_finds_a_later_node() {
+    let root = directory_below_no_testnet();
+    let shell = Shell::at(root.path());
+    let created = shell.check("wallet create --network devnet --no-passphrase", 0, "");
+    let address = created.split_whitespace().find(|word| word.starts_with("dtally1")).expect("the first address");
+
+    // Until its node runs, the miner calls the network's usual port. That must not be the port of the user's node.
+    let closed = ClosedPort::hold();
+    let params = Params { name: "late".to_owned(), rpc_port: closed.address.port(), ..Params::devnet() };
+    fs::write(root.path().join("late.toml"), params.to_toml()).expect("written");
+
+    let log = root.path().join("miner.log");
+    let mut miner =
+        shell.command(&format!("miner run --address {address} --threads 1 --blocks 1 --network late.toml --wait"));
+    let _miner = Killed(miner.stdout(fs::File::create(&log).expect("made")).spawn().expect("it starts"));
+    let says = |text: &str| tally_testing::until(text, || fs::read_to_string(&log).ok()?.contains(text).then_some(()));
+    says(&closed.url());
+
+    let mut node = shell.command("node --network late.toml --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0");
+    let _node = Killed(node.stderr(Stdio::null()).stdout(Stdio::null()).spawn().expect("it starts"));
+    says("block 1 accepted");
 }
 
 #[test]

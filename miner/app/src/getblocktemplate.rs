@@ -4,6 +4,7 @@
 //! another node when one fails. The courier hands in blocks, and fetches a template when it is needed at once.
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Condvar, Mutex};
@@ -23,6 +24,7 @@ use tally_rpc::address::AddressValidity;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
+use tally_rpc::own_node::OwnNode;
 
 use crate::error::MinerError;
 use crate::source::{Event, Offer, Purpose, RETURN_PAUSE, SourceEvents, Submission, WorkSource, random, spawn};
@@ -153,7 +155,7 @@ impl Shared {
         let mut first_error = None;
         for _ in 0..self.nodes.count() {
             let (index, client) = self.nodes.current();
-            match check_address(client, &self.payout.to_string(), ADDRESS_PATIENCE) {
+            match check_address(&client, &self.payout.to_string(), ADDRESS_PATIENCE) {
                 Ok(()) => return Ok(()),
                 Err(error @ MinerError::AddressRefused { .. }) => return Err(error),
                 // The node is still starting. The poller will wait for it.
@@ -176,7 +178,7 @@ impl Shared {
                 check_address(client, &self.payout.to_string(), RETURN_PAUSE).is_ok()
                     && client.block_template(None).is_ok()
             };
-            *lock(&self.back) = self.nodes.clients[..self.nodes.current().0].iter().position(has_work);
+            *lock(&self.back) = (0..self.nodes.current().0).find(|index| has_work(&self.nodes.client(*index)));
         }
     }
 
@@ -305,9 +307,9 @@ impl Poller<'_> {
                 self.shared.nodes.current.fetch_min(back, Ordering::Relaxed);
             }
             let (index, client) = self.shared.nodes.current();
-            let goes_on = match self.ask(index, client) {
-                Ok(answer) => self.follow(index, client, answer),
-                Err(error) => self.recover(index, client, error),
+            let goes_on = match self.ask(index, &client) {
+                Ok(answer) => self.follow(index, &client, answer),
+                Err(error) => self.recover(index, &client, error),
             };
             if !goes_on {
                 return;
@@ -361,15 +363,34 @@ impl Poller<'_> {
         }
         if self.shared.nodes.move_on(index) {
             self.shared.pause(take_pause(&mut self.next_pause));
+            self.shared.nodes.find_again();
         }
         true
     }
 }
 
+/// Finds the user's own node. Its port and its password are known only while it runs.
+#[derive(Debug)]
+pub struct NodeFinder {
+    /// The network's default data directory.
+    pub directory: PathBuf,
+    pub usual_url: String,
+}
+
+impl NodeFinder {
+    pub fn find(&self) -> (String, Auth) {
+        let node = OwnNode::below(&self.directory);
+        let url = node.url().unwrap_or_else(|| self.usual_url.clone());
+        let auth = node.auth(&url);
+        (url, auth)
+    }
+}
+
 #[derive(Debug)]
 pub struct Nodes {
-    clients: Vec<Client>,
+    clients: Vec<Mutex<Arc<Client>>>,
     current: AtomicUsize,
+    finder: Option<NodeFinder>,
 }
 
 impl Nodes {
@@ -378,14 +399,29 @@ impl Nodes {
         let mut clients = Vec::with_capacity(urls.len());
         for (index, url) in urls.iter().enumerate() {
             let client = Client::new(complete_url(url, usual_port)?, auth_of(auth, index, urls.len())?);
-            clients.push(client.telling(lines::say));
+            clients.push(Mutex::new(Arc::new(client.telling(lines::say))));
         }
-        Ok(Nodes { clients, current: AtomicUsize::new(0) })
+        Ok(Nodes { clients, current: AtomicUsize::new(0), finder: None })
     }
 
-    pub fn current(&self) -> (usize, &Client) {
+    /// With a finder, the first node is looked for again after each failure.
+    pub fn with_finder(self, finder: Option<NodeFinder>) -> Nodes {
+        Nodes { finder, ..self }
+    }
+
+    fn find_again(&self) {
+        if let Some((url, auth)) = self.finder.as_ref().map(NodeFinder::find) {
+            *lock(&self.clients[0]) = Arc::new(Client::new(url, auth).telling(lines::say));
+        }
+    }
+
+    fn client(&self, index: usize) -> Arc<Client> {
+        Arc::clone(&lock(&self.clients[index]))
+    }
+
+    pub fn current(&self) -> (usize, Arc<Client>) {
         let index = self.current.load(Ordering::Relaxed);
-        (index, &self.clients[index])
+        (index, self.client(index))
     }
 
     /// Changes to the node after `failed`, unless another thread has. True if all have failed: then pause.

@@ -9,11 +9,15 @@ use tally_primitives::pow::CompactTarget;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
-use tally_rpc::client::{Auth, Client};
+use tally_rpc::client::Auth;
 use tally_rpc::mining::{BlockTemplate, TemplateTransaction};
 
 use super::{BlockJob, FIRST_PAUSE, Nodes, TemplateError, take_pause};
 use crate::error::MinerError;
+
+fn urls_of(nodes: &Nodes) -> Vec<String> {
+    (0..nodes.count()).map(|index| nodes.client(index).url().to_owned()).collect()
+}
 
 fn nodes(urls: &[&str], cookies: usize) -> Result<Nodes, MinerError> {
     let urls: Vec<String> = urls.iter().map(ToString::to_string).collect();
@@ -41,7 +45,7 @@ fn urls_may_be_short_and_of_any_host() {
 fn a_bare_host_or_port_is_enough() {
     let urls = ["9741", "node.example", "http://[::1]/"].map(str::to_owned);
     let nodes = Nodes::new(&urls, Some(29741), &[]).unwrap();
-    let found: Vec<&str> = nodes.clients.iter().map(Client::url).collect();
+    let found = urls_of(&nodes);
     assert_eq!(found, ["http://127.0.0.1:9741", "http://node.example:29741", "http://[::1]:29741"]);
 }
 
@@ -49,7 +53,7 @@ fn a_bare_host_or_port_is_enough() {
 fn a_url_of_a_proxy_stays_whole() {
     let urls = ["https://node.example/", "https://node.example/rpc/", "http://node.example/rpc/"].map(str::to_owned);
     let nodes = Nodes::new(&urls, Some(29741), &[]).unwrap();
-    assert_eq!(nodes.clients.iter().map(Client::url).collect::<Vec<_>>(), urls);
+    assert_eq!(urls_of(&nodes), urls);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! slow down all of them alike. Both wall time and CPU time are measured, because only CPU time is fair on a busy machine.
 
 mod block_times;
+mod quota;
 
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use tally_process::table::Table;
 use tally_process::{lines, signs};
 
 use self::block_times::{BlockTimes, request_testnet_target};
+use self::quota::cpu_quota;
 use super::args::BenchArgs;
 use super::print;
 use crate::error::MinerError;
@@ -169,8 +171,9 @@ impl Contender {
         let cycles_at_least = kernel.cycles_at_least(versions);
         let (kernel, cpu_seconds) = (kernel.name(), Some(0.0));
         let cores = threads.min(EngineConfig::default().threads);
+        let quota = cpu_quota().filter(|quota| *quota < threads as f64);
         let measured =
-            Measured { kernel, threads, cores, versions, cpu_seconds, cycles_at_least, ..Measured::default() };
+            Measured { kernel, threads, cores, quota, versions, cpu_seconds, cycles_at_least, ..Measured::default() };
         Ok(Contender { engine, measured })
     }
 
@@ -218,6 +221,8 @@ struct Measured {
     threads: usize,
     /// How many of the threads can run at the same time.
     cores: usize,
+    /// How many cores' time the system allows, if the threads could use more.
+    quota: Option<f64>,
     /// How many versions of a header were tried together.
     versions: usize,
     hashes: u64,
@@ -244,9 +249,10 @@ impl Measured {
         self.cpu_seconds.filter(|seconds| *seconds > 0.0).map(|seconds| self.cpu_hashes as f64 / seconds / 1e6)
     }
 
-    /// The hash rate with all the time of its cores, if it got clearly less. Under a limit, threads rest on purpose.
+    /// The hash rate with all the time that it may use, if it got clearly less. Under a limit, threads rest on purpose.
     fn mhs_if_idle(&self, limit: Option<f64>) -> Option<f64> {
-        let idle = self.mhs_per_cpu_second()? * self.cores as f64;
+        let allowed = self.quota.unwrap_or(f64::INFINITY).min(self.cores as f64);
+        let idle = self.mhs_per_cpu_second()? * allowed;
         (limit.is_none() && self.mhs() < BUSY_BELOW * idle).then_some(idle)
     }
 
@@ -316,6 +322,7 @@ fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
         mhs => format!("{:.0} hashes a second (H/s)", mhs * 1e6),
     };
     let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, threads(best.threads))];
+    lines.extend(best.quota.filter(|_| limit.is_none()).map(quota_warning));
     lines.extend(busy_warning(run, best, limit));
     lines.push(String::new());
 
@@ -350,6 +357,10 @@ fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
         format!("Clock: {:.2} GHz, by a chain of dependent operations", run.clock / 1e9)
     });
     lines.join("\n") + "\n"
+}
+
+fn quota_warning(quota: f64) -> String {
+    format!("warning: a CPU quota, as in a container, allows only {:.0} % of one core.", 100.0 * quota)
 }
 
 /// Says what an idle machine would reach, if that is clearly more than the best row. Another row may be the best then.

@@ -7,7 +7,7 @@ mod own_node;
 mod solve;
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use tally_rpc::client::Auth;
 use terminal_size::{Width, terminal_size_of};
 
 use crate::error::MinerError;
-use crate::getblocktemplate::{Nodes, RpcSource, check_address};
+use crate::getblocktemplate::{NodeFinder, Nodes, RpcSource, check_address};
 use crate::report::{LAST_WORDS, Payee, Report, write_within};
 use crate::session::{Session, Settings};
 use crate::source::WorkSource;
@@ -109,24 +109,26 @@ fn run(mut args: RunArgs) -> Result<(), MinerError> {
         return for_pools(&args);
     }
 
+    let mut own_node = None;
     let auth = match args.network.clone() {
         Some(name) if name == testnet::LOCAL => local::complete(&mut args)?,
         Some(name) => {
-            let given = given_auth(&args);
-            own_node::complete(&name, &mut args.rpc, given)?
+            let mut auth = given_auth(&args);
+            own_node = own_node::complete(&name, &mut args.rpc, &mut auth)?;
+            auth
         }
         None if args.rpc.is_empty() => return Err(MinerError::NoSource),
         None => given_auth(&args),
     };
-    for_nodes(&args, &auth)
+    for_nodes(&args, &auth, own_node)
 }
 
-fn for_nodes(args: &RunArgs, auth: &[Auth]) -> Result<(), MinerError> {
+fn for_nodes(args: &RunArgs, auth: &[Auth], own_node: Option<NodeFinder>) -> Result<(), MinerError> {
     // clap requires it with --rpc and --network.
     let text = args.address.as_deref().unwrap_or_default();
     let address: Address = text.parse().map_err(|error| not_an_address(text, error, &args.rpc, auth))?;
     let engine = engine_config(args)?;
-    let nodes = Nodes::new(&args.rpc, usual_port(&address), auth)?;
+    let nodes = Nodes::new(&args.rpc, usual_port(&address), auth)?.with_finder(own_node);
     let mut source = RpcSource::new(nodes, address.clone(), args.wait)?;
     run_session(args, engine, Payee::Address(address.to_string()), &mut source)
 }
@@ -143,7 +145,7 @@ fn usual_port(address: &Address) -> Option<u16> {
 /// The error about a text that is not an address. It may say how addresses begin. That depends on the network, which only the node knows.
 fn not_an_address(text: &str, error: AddressError, urls: &[String], auth: &[Auth]) -> MinerError {
     let nodes = Nodes::new(urls, Some(Params::mainnet().rpc_port), auth);
-    let answer = nodes.and_then(|nodes| check_address(nodes.current().1, text, PREFIX_PATIENCE));
+    let answer = nodes.and_then(|nodes| check_address(&nodes.current().1, text, PREFIX_PATIENCE));
     if let Err(refused @ MinerError::AddressRefused { .. }) = answer {
         return refused;
     }
@@ -210,6 +212,9 @@ fn report(json: bool) -> Report {
         return Report::json(out);
     }
     let terminal = is_capable(&io::stderr()).then(|| Box::new(io::stderr()) as Box<dyn io::Write + Send>);
-    Report::text(out, terminal)
-        .with_columns(|| terminal_size_of(io::stderr()).map_or(0, |(Width(columns), _)| columns.into()))
+    let is_status_on_terminal = terminal.is_some() || io::stdout().is_terminal();
+
+    let report = Report::text(out, terminal)
+        .with_columns(|| terminal_size_of(io::stderr()).map_or(0, |(Width(columns), _)| columns.into()));
+    if is_status_on_terminal { report.with_signs_of_locale() } else { report }
 }

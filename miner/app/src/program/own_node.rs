@@ -8,34 +8,33 @@ use tally_primitives::params::{MAX_FILE_BYTES, Params};
 use tally_primitives::text;
 use tally_process::home::expand;
 use tally_rpc::client::Auth;
-use tally_rpc::own_node::OwnNode;
 
 use crate::error::MinerError;
-use crate::getblocktemplate::complete_url;
+use crate::getblocktemplate::{NodeFinder, complete_url};
 
-/// Without `urls`, adds the node in the network's default data directory, or with `given` credentials the one at the
-/// network's usual port. Returns the credentials to use.
-pub fn complete(network: &str, urls: &mut Vec<String>, given: Vec<Auth>) -> Result<Vec<Auth>, MinerError> {
+/// Without `urls`, adds the node in the network's default data directory with its credentials, and returns how to find it
+/// again. If `auth` has credentials already, it adds the node at the network's usual port.
+pub fn complete(network: &str, urls: &mut Vec<String>, auth: &mut Vec<Auth>) -> Result<Option<NodeFinder>, MinerError> {
     let params = read_network(network).map_err(|reason| MinerError::BadNetwork { name: network.to_owned(), reason })?;
     if !urls.is_empty() {
         for url in urls {
             *url = complete_url(url, Some(params.rpc_port))?;
         }
-        return Ok(given);
+        return Ok(None);
     }
 
-    let scheme = if matches!(given[..], [Auth::Certificate(_)]) { "https" } else { "http" };
+    let scheme = if matches!(auth[..], [Auth::Certificate(_)]) { "https" } else { "http" };
     let usual_url = format!("{scheme}://127.0.0.1:{}", params.rpc_port);
-    let Some(home) = env::home_dir().filter(|_| given.is_empty()) else {
+    let Some(home) = env::home_dir().filter(|_| auth.is_empty()) else {
         urls.push(usual_url);
-        return Ok(given);
+        return Ok(None);
     };
 
-    let node = OwnNode::below(&home.join(".tallystick").join(&params.name));
-    let url = node.url().unwrap_or(usual_url);
-    let auth = node.auth(&url);
+    let finder = NodeFinder { directory: home.join(".tallystick").join(&params.name), usual_url };
+    let (url, credentials) = finder.find();
     urls.push(url);
-    Ok(vec![auth])
+    auth.push(credentials);
+    Ok(Some(finder))
 }
 
 fn read_network(name: &str) -> Result<Params, String> {

@@ -3,6 +3,7 @@
 
 mod output;
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::Write;
 use std::time::Duration;
@@ -15,6 +16,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::human::{self, HashRate};
 use tally_primitives::printable::{self, one_line};
 use tally_primitives::units::Height;
+use tally_process::signs;
 
 use crate::source::{Purpose, Submission};
 
@@ -107,6 +109,7 @@ pub struct Report {
     output: Printer,
     has_terminal: bool,
     columns: fn() -> usize,
+    signs: fn(&str) -> Cow<'_, str>,
     json: bool,
     last_status: Duration,
     /// Whether results are shares.
@@ -130,6 +133,7 @@ impl Report {
             has_terminal: terminal.is_some(),
             output: Printer::start(out, terminal),
             columns: || USUAL_COLUMNS,
+            signs: |line| line.into(),
             json: false,
             last_status: Duration::ZERO,
             shares: false,
@@ -137,6 +141,11 @@ impl Report {
             last_refusal: None,
             lost: 0,
         }
+    }
+
+    /// Writes the status line in the signs of the locale. Call this if a terminal shows it.
+    pub fn with_signs_of_locale(self) -> Report {
+        Report { signs: signs::shown, ..self }
     }
 
     /// How to find out the terminal's width (0 if it is unknown), before each status line: windows change.
@@ -162,6 +171,7 @@ impl Report {
         }
         let room = self.room();
         let line = if self.shares { share_status_text(numbers, room) } else { status_text(numbers, self.height, room) };
+        let line = (self.signs)(&line).into_owned();
         if self.has_terminal { self.output.status(line) } else { self.line(&line) }
     }
 

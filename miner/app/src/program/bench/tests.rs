@@ -11,6 +11,7 @@ use crate::program::args::BenchArgs;
 fn row(kernel: &'static str, threads: usize, hashes: u64, seconds: f64, cpu_seconds: Option<f64>) -> Measured {
     let (versions, cpu_hashes, cycles_at_least) = (1, hashes, None);
     Measured {
+        quota: None,
         kernel,
         threads,
         cores: threads.min(2),
@@ -111,6 +112,40 @@ An idle machine would reach about 20.0 MH/s.
     let text = report(&run, None, Layout::Summary);
     assert!(text.starts_with(expected), "{text}");
     assert!(json_lines(&run, None).contains(r#""mhs_if_idle":20.0"#));
+}
+
+#[test]
+fn a_quota_is_not_a_busy_machine() {
+    let under_quota =
+        |quota| run_of(vec![Measured { quota: Some(quota), ..row("fast", 1, 1_000_000, 1.0, Some(0.1)) }]);
+
+    let text = report(&under_quota(0.1), None, Layout::Summary);
+    assert!(text.contains("allows only 10 % of one core") && !text.contains("busy"), "{text}");
+
+    let text = report(&under_quota(0.5), None, Layout::Summary);
+    assert!(text.contains("An idle machine would reach about 5.0 MH/s."), "{text}");
+}
+
+#[test]
+fn the_lowest_quota_of_all_groups_counts() {
+    let root = tempfile::tempdir().unwrap();
+    for (file, text) in [
+        ("box/cpu.max", "50000 100000\n"),
+        ("box/job/cpu.max", "max 100000\n"),
+        ("cpu/cpu.cfs_quota_us", "-1\n"),
+        ("cpu/cpu.cfs_period_us", "100000\n"),
+        ("cpu/old/cpu.cfs_quota_us", "25000\n"),
+        ("cpu/old/cpu.cfs_period_us", "100000\n"),
+    ] {
+        let path = root.path().join(file);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+
+    let quota = |groups| super::quota::lowest_quota(root.path(), groups);
+    assert_eq!(quota("0::/box/job"), Some(0.5));
+    assert_eq!(quota("4:cpu,cpuacct:/old\n0::/box"), Some(0.25));
+    assert_eq!(quota("3:cpuset:/old\n1:cpu:/\n0::/"), None);
 }
 
 #[test]
