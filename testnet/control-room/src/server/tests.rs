@@ -336,7 +336,7 @@ fn a_refusal_names_what_is_wrong() {
 #[test]
 fn an_attack_learns_the_miners_speed() {
     let fixture = fixture("");
-    let report = |state| fixture.controls.follow_attack(state);
+    let report = |state| fixture.controls.follow_attack(state).pace;
     assert_eq!(report(None), Pace { speed: 1.0, steps: 0 });
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 0 });

@@ -1,14 +1,15 @@
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use serde_json::json;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
+use tally_rpc::client::{Auth, Client, ClientError};
 use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms, Verdict};
 
-use super::nodes::longest_disconnected;
+use super::nodes::{NamedNode, longest_disconnected};
 use super::{AttackReporter, Outcome, Pace, Series, picture};
 use crate::files::{Error, Layout};
 use crate::terminal::Colours;
@@ -304,4 +305,26 @@ fn a_copy_has_the_chain_but_no_secrets() {
     crate::files::copy::copy_chain(&from, &to).unwrap();
     assert_eq!(chain.map(|name| std::fs::read_to_string(to.join(name)).unwrap()), chain);
     assert_eq!(others.map(|name| to.join(name).exists()), [false; 3]);
+}
+
+#[test]
+fn bob_never_sees_four_of_three() {
+    let lines = drawn(&race(Phase::Mining, 4, 1), 80);
+    assert_eq!(lines[4], "  Bob, the merchant     sees 4 confirmations; is ready to ship");
+}
+
+#[test]
+fn only_a_timed_out_read_is_repeated() {
+    // The calls never use this client.
+    let node = NamedNode::new("node-1", Client::new("unused.invalid", Auth::None));
+    let attempts = |reason: &str, failures: u32| {
+        let count = Cell::new(0);
+        let error = || ClientError::Unreachable { url: String::new(), reason: reason.to_owned() };
+        let answer = node.read(|_| if count.replace(count.get() + 1) < failures { Err(error()) } else { Ok(()) });
+        answer.map(|()| count.get()).map_err(|_| count.get())
+    };
+
+    assert_eq!(attempts("timeout: global", 1), Ok(2));
+    assert_eq!(attempts("timeout: global", 100), Err(2));
+    assert_eq!(attempts("connection refused", 1), Err(1));
 }

@@ -1,9 +1,12 @@
 //! What the page shows of an attack. `network/attack/` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
+use tally_room::access;
 use tally_system::sight::{SIZES, everything_is_in_sight};
+use tally_testnet_core::controls::Action;
 
 use super::room::RoomPage;
+use crate::network::attack::lesson::Lesson;
 
 /// An attack's record, as `testnet attack` writes it.
 fn story(phase: &str, seen: u64, honest: u64, attacker: u64) -> Value {
@@ -152,21 +155,79 @@ fn verdict_is_right(room: &RoomPage, attack: &Value) {
     room.sees("the page agrees with the nodes", || room.picture_is_right());
 }
 
+#[track_caller]
+fn waits_for_enter(room: &RoomPage, step: &str) {
+    let note = format!("The attack waits for Enter in the terminal: {step}.");
+    room.sees(&note, || room.browser.texts("#awaited") == [note.as_str()]);
+    assert_eq!(room.controls(), json!(["End", "Details"]));
+}
+
 #[test]
-fn a_terminals_attack_offers_no_button() {
-    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
-    let says = |words: &str| room.browser.texts("#sentence").concat().ends_with(words);
+fn a_terminals_attack_gets_the_same_stage() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "2k", "--spacing", "1"]);
+    let mut lesson = Lesson::start(room.dir(), "--dir . --share 60% --confirmations 2 --give-up 4");
+    waits_for_enter(&room, "Alice pays Bob");
 
-    let mut waiting = story("mining", 2, 2, 1);
-    waiting["waits_for_enter"] = json!("shipped");
-    // No process belongs to this record, so the room soon drops it unless it comes again.
-    room.sees("what it waits for", || {
-        write(&room, &waiting);
-        says("The attack waits for Enter in the terminal.")
-    });
+    let chance = (1e4 * written(&room)["probability_by_theory"].as_f64().expect("a number")).round() / 100.0;
+    let odds = format!("In theory, Alice's chance is {chance}\u{a0}%. She gives up when she is 4 blocks behind.");
+    assert_eq!(room.browser.texts("#attack-odds"), [odds]);
 
-    assert_eq!(room.browser.count("#go:not([hidden])"), 0);
-    room.browser.no_complaints();
+    room.leave_mining_to_the_attacker();
+    lesson.answer("Alice pays");
+    room.confirm_twice();
+    room.reload();
+    waits_for_enter(&room, "Bob hands over the goods");
+    everything_is_in_sight(&room.browser, &SIZES, "the race");
+
+    lesson.answer("Bob ships");
+    waits_for_enter(&room, "Alice shows her history");
+    lesson.answer("Alice publishes");
+    lesson.sees("Enter: end");
+    room.reload();
+
+    room.click("#retry-attack");
+    room.sees("the reason", || room.browser.texts("#ending-problem").concat().contains("still open in its terminal"));
+    assert_eq!(room.browser.texts(".ended #sentence"), ["Bob's payment is gone."]);
+
+    lesson.answer("end");
+    lesson.last_screen();
+    room.control(&json!({ "action": "limit", "node": "node-1", "rate": 1000.0 }));
+    room.click("#retry-attack");
+    room.offers("Alice pays Bob");
+}
+
+#[test]
+fn only_the_user_stops_a_terminals_attack() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "2k", "--spacing", "1"]);
+    let mut lesson = Lesson::start(room.dir(), "--dir .");
+    waits_for_enter(&room, "Alice pays Bob");
+
+    let second = access::ask(&room.net.layout, &Action::Attack { share: 0.3, confirmations: 1, steps: true });
+    assert_eq!(second.expect_err("a refusal").to_string(), "an attack is already running");
+
+    room.browser.eval("void (location.hash = 'scene=payment')");
+    room.sees("the reason", || room.browser.texts("#scene .bad").concat().starts_with("An attack is already running."));
+    waits_for_enter(&room, "Alice pays Bob");
+
+    room.click("#close-scene");
+    assert!(lesson.last_screen().contains("The attack was stopped on the page"));
+    room.click("#watch-attack");
+    room.offers("Start");
+}
+
+#[test]
+fn an_attack_that_cannot_begin_says_why() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
+    room.click("#watch-attack");
+    room.offers("Start");
+
+    room.net.control(&["cut", "node-1", "node-2"]);
+    room.sees("the split", || room.net.status()["state"]["agreement"]["kind"] == "split");
+    room.click("#go");
+    room.offers("Go on");
+
+    let said = room.browser.texts("#said").concat();
+    assert!(said.starts_with("The attack ended early: an attack needs nodes that agree on one chain."), "{said}");
 }
 
 #[test]
@@ -194,9 +255,7 @@ fn the_last_screen_shows_the_chains_numbers() {
     room.sees("the page knows the new blocks", || room.browser.eval("Number(document.body.dataset.height)") == height);
     assert_eq!(screen(), before, "it stands still");
 
-    let controls = "[...document.querySelectorAll('main :is(button, a, select, input)')]\
-        .filter((one) => one.checkVisibility()).map((one) => one.textContent)";
-    assert_eq!(room.browser.eval(controls), json!(["Try it with 30 %", "Back to the network"]));
+    assert_eq!(room.controls(), json!(["Try it with 30 %", "Back to the network"]));
     assert_eq!(room.browser.eval("document.activeElement.id"), "ending");
     everything_is_in_sight(&room.browser, &SIZES, "the last screen");
 
@@ -208,8 +267,10 @@ fn the_last_screen_shows_the_chains_numbers() {
 
 /// Steps through an attack with 75 %. Only Alice's miner works, and the test mines Bob's two confirmations.
 fn win_from_the_stage(room: &RoomPage) {
-    room.browser.eval("document.getElementById('attack-share').value = '75'");
     room.click("#watch-attack");
+    room.offers("Start");
+    room.browser.eval("document.getElementById('attack-share').value = '75'");
+    room.click("#go");
     room.offers("Alice pays Bob");
     room.leave_mining_to_the_attacker();
     room.click("#go");

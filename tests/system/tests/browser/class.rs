@@ -29,7 +29,7 @@ fn a_phone_votes_on_the_question_of_a_scene() {
     room.sees("the phone is on the stage", || stage.texts("#class-people title") == ["<i>Mia"]);
 
     room.show("");
-    room.click("[data-scene='payment']");
+    room.choose_scene("[data-scene='payment']");
     room.sees("the phone is asked", || {
         let question = stage.texts("#question-asked").concat();
         !question.is_empty() && phone.texts("#asked").concat() == question

@@ -54,7 +54,7 @@ fn a_rush_hour_shows_who_waits() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
     room.click("#do-crowd");
     room.sees("the crowd's payments", || room.browser.count(".queue .tile") == 30);
-    assert_eq!(room.browser.count("#do-crowd[aria-pressed=true]"), 1);
+    assert_eq!(room.browser.texts("#do-crowd"), ["End rush hour"]);
 
     let payers = || room.browser.eval("[...document.querySelectorAll('.queue .payers')].map((it) => it.textContent)");
     let sent = room.net.wallet("alice", &["send", "bob", "1", "--fee-rate", "1", "--yes"]);

@@ -68,6 +68,21 @@ impl RoomPage {
         self.sees(&format!("the view {shown}"), || self.browser.eval("document.body.dataset.view") == shown);
     }
 
+    /// Opens the list of scenes, and clicks one.
+    #[track_caller]
+    pub fn choose_scene(&self, selector: &str) {
+        self.click("#do-scenes");
+        self.click(selector);
+    }
+
+    /// The texts of all buttons, links and lists in sight.
+    pub fn controls(&self) -> Value {
+        self.browser.eval(
+            "[...document.querySelectorAll('main :is(button, a, select, input)')]\
+             .filter((one) => one.checkVisibility()).map((one) => one.tagName === 'SELECT' ? one.value : one.textContent)",
+        )
+    }
+
     /// Loads the page again, as F5 does.
     #[track_caller]
     pub fn reload(&self) {

@@ -8,7 +8,7 @@ use super::room::RoomPage;
 
 /// The number of controls that can be used, without those that only change what the page shows.
 fn usable(room: &RoomPage) -> usize {
-    let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #close-block, #fresh-chain, #leave-ending, \
+    let only_shows = ".looks *, #payments *, #transfers *, #do-scenes, #do-more, .language, #attack-share, #close-block, #fresh-chain, #leave-ending, \
         #whole-hashes, .guess *, #view-hash *, #signed *, \
         #foot *, #view-more *, #view-class *, #latecomers, .tale *, #mission *, #view-missions *, #view-lecture *, #view-notes *";
     room.browser.count(&format!("main :is(button, select, input):not(:disabled):not({only_shows})"))
@@ -75,7 +75,7 @@ fn an_open_page_comes_back_after_a_restart() {
     until("it is live again", || (browser.eval("document.body.dataset.connection") == "live").then_some(()));
     until("it has the chain again", || (browser.eval(&shown) == 1).then_some(()));
     // The token of the page is still valid.
-    let pause = "#speeds button[value='0']";
+    let pause = "#speeds button[value='0.25']";
     browser.eval(&format!("document.querySelector(\"{pause}\").click()"));
     until("its controls work", || (browser.count(&format!("{pause}[aria-pressed='true']")) == 1).then_some(()));
 }

@@ -8,9 +8,11 @@ use super::room::RoomPage;
 
 const ON_DEMAND: [&str; 6] = ["--nodes", "4", "--hashrate", "0", "--spacing", "1"];
 
+const ENTER: &str = "\u{E007}";
+
 /// Starts a scene.
 fn play(room: &RoomPage, scene: &str) {
-    room.click(&format!("[data-scene='{scene}']"));
+    room.choose_scene(&format!("[data-scene='{scene}']"));
 }
 
 /// Waits until the scene's button has this text, and clicks it.
@@ -61,11 +63,11 @@ fn result(room: &RoomPage) -> String {
     room.browser.texts("#question-asked, #question-reason").join(". ")
 }
 
-/// Ends a scene. All links are healed, and the page shows the choice of scenes.
+/// Ends a scene. All links are healed, and the page shows its row of buttons.
 fn end(room: &RoomPage) {
     go(room, "Go on");
-    room.sees("the choice of scenes", || {
-        room.browser.count("#scene [data-scene]") == 5 && room.browser.count("#again[hidden]") == 1
+    room.sees("its row of buttons", || {
+        room.browser.count("body[data-scene]") == 0 && room.browser.count("#again[hidden]") == 1
     });
     room.sees("all links", || room.browser.count("#network .link.up") == 5);
 }
@@ -217,7 +219,7 @@ fn a_payment_on_a_losing_branch() {
     go(&room, "Show the answer");
     assert!(result(&room).starts_with("✓ Alice's, as before. The history with the payment has less work"));
     // No block can make the answer wrong while it is on the screen.
-    assert_eq!(room.browser.count("#speeds [value='0'][aria-pressed='true']"), 1);
+    assert_eq!(state(&room)["speed"], 0.0);
     go(&room, "Let the miners work");
     assert_eq!(room.browser.count("#question[hidden]"), 1);
     room.mine(0);
@@ -279,10 +281,12 @@ fn the_attack_step_by_step() {
 }
 
 #[test]
-fn the_attack_is_one_click_from_the_start() {
+fn a_click_and_enter_start_the_attack() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "20k", "--spacing", "1"]);
-    room.sees("the button", || room.browser.count("#live:not([hidden])") == 1);
     room.click("#watch-attack");
+    room.offers("Start");
+    assert_eq!(room.controls(), json!(["End", "Start", "Details", "60"]));
+    room.browser.press(ENTER);
     room.offers("Alice pays Bob");
     assert_eq!(state(&room)["attack"]["share"], 0.6);
     assert_eq!(room.browser.texts("#network .enemy .number"), ["Alice's", "node"]);
@@ -303,8 +307,7 @@ fn state(room: &RoomPage) -> Value {
 fn a_scene_restores_the_speed() {
     let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
     room.control(&json!({ "action": "speed", "factor": 0.25 }));
-    room.sees("the button", || room.browser.count("#live:not([hidden])") == 1);
-    room.click("#watch-tour");
+    room.choose_scene("#watch-tour");
     room.offers("Let the miners work");
     assert_eq!(state(&room)["speed"], 0.0);
 

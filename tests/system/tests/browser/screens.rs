@@ -67,13 +67,13 @@ fn one_button_begins() {
     room.arrive(&format!("{}/#token={}", room.web, room.token));
     assert_eq!(room.browser.eval("document.body.dataset.view"), "stage");
     room.sees("the state", || room.browser.texts("#condition").concat().starts_with("2 nodes are in sync at block 0"));
-    assert_eq!(room.browser.texts("#live:not([hidden]) button"), ["Follow a payment", "Watch a 51 % attack"]);
     is_in_sight("the first screen");
+    room.click("#do-more");
     room.click("#to-more");
     room.sees("everything else", || room.browser.count("#view-more:not([hidden]) #more-scenes a") == 6);
     is_in_sight("more");
     room.click("#view-more .foot a");
-    room.click("#watch-tour");
+    room.choose_scene("#watch-tour");
     // The payment needs no answer first.
     room.offers("Let the miners work");
     room.click("#close-scene");
@@ -84,6 +84,62 @@ fn one_button_begins() {
     room.sees("two payments", || room.browser.count("#transfers li") == 2);
     is_in_sight("the form after two payments");
     room.browser.no_complaints();
+}
+
+#[test]
+fn the_first_view_has_eight_controls() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
+    let all = [
+        "Block explorer",
+        "Pay",
+        "Rush hour",
+        "Split network",
+        "Pause mining",
+        "Scenes",
+        "More",
+        "Watch a 51 % attack",
+    ];
+    room.sees("these controls", || room.controls() == json!(all));
+
+    for language in ["en", "de"] {
+        room.arrive(&format!("{}/?language={language}", room.web));
+        everything_is_in_sight(&room.browser, &SIZES, language);
+        let rows =
+            "new Set([...document.querySelectorAll('.actions button:not([hidden])')].map((one) => one.offsetTop)).size";
+        assert_eq!(room.browser.eval(rows), 1, "{language}");
+    }
+}
+
+#[test]
+fn blocks_count_payments_and_balances_stay() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]);
+    for name in ["carol", "dave"] {
+        room.net.control(&["person", name]);
+    }
+
+    for payments in [6, 11] {
+        room.mine(0);
+        for _ in 0..payments {
+            room.control(&json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "1" }));
+        }
+        let hash = room.mine(0);
+        let block: Value = room.net.client(0).call("getblock", vec![json!(hash)]).expect("it answers");
+        assert_eq!(block["nTx"], payments + 1);
+
+        let drawn = format!("[data-block='{hash}'] .paid");
+        room.sees("its payments", || match payments {
+            ..=10 => room.browser.count(&format!("{drawn} circle")) == payments,
+            _ => room.browser.texts(&drawn) == [format!("×{payments}")],
+        });
+    }
+
+    let uncovered = "[...document.querySelectorAll('.balance small')].filter((one) => { \
+        const { x, y } = one.getBoundingClientRect(); return document.elementFromPoint(x + 3, y + 5) === one; }).length";
+    for drawer in ["#do-pay", "#do-scenes", "#do-more"] {
+        room.click(drawer);
+        everything_is_in_sight(&room.browser, &SIZES, drawer);
+        room.sees("four balances", || room.browser.eval(uncovered) == 4);
+    }
 }
 
 #[test]

@@ -47,16 +47,21 @@ fn miners_can_be_slowed_and_paused() {
             miner.limit == Some(wanted)
         })
     };
-    for (speed, rate) in [("0", 0.0), ("0.25", 2_500.0), ("1", 10_000.0)] {
-        let button = format!("#speeds button[value='{speed}']");
-        room.click(&button);
-        room.sees(&format!("all miners at {speed}"), || limits(rate));
-        room.sees("the button says it", || room.browser.count(&format!("{button}[aria-pressed='true']")) == 1);
-        if speed == "0" {
-            let sentence = || room.browser.texts("#sentence").remove(0);
-            room.sees("the page says it", || sentence() == "2 nodes, one history. The miners are paused.");
-        }
-    }
+
+    room.click("#do-more");
+    room.click("#speeds [value='0.25']");
+    room.sees("slow miners", || limits(2_500.0) && room.browser.texts("#speeds [aria-pressed='true']") == ["¼×"]);
+
+    room.click("#do-pause");
+    room.sees("a pause", || limits(0.0) && room.browser.texts("#do-pause") == ["Resume mining"]);
+    room.sees("the page says it", || {
+        room.browser.texts("#sentence") == ["2 nodes, one history. The miners are paused."]
+    });
+    room.click("#do-pause");
+    room.sees("the speed before the pause", || limits(2_500.0));
+
+    room.click("#speeds [value='1']");
+    room.sees("full speed, and no status", || limits(10_000.0) && room.browser.texts("#condition") == [""]);
     room.browser.no_complaints();
 }
 

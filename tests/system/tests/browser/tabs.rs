@@ -9,8 +9,8 @@ impl RoomPage {
     /// Uses a control, and waits until the network has done it.
     #[track_caller]
     fn pauses(&self) {
-        self.click("#speeds button[value='0']");
-        self.sees("a pause", || self.browser.count("#speeds button[value='0'][aria-pressed='true']") == 1);
+        self.click("#do-pause");
+        self.sees("a pause", || self.browser.texts("#do-pause") == ["Resume mining"]);
     }
 
     #[track_caller]

@@ -33,6 +33,7 @@ fn each_step(
 #[test]
 fn tales_show_what_passes_and_what_waits() {
     let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    room.click("#do-more");
     room.click("#to-more");
     room.click("#view-more a[href='#doors']");
     let packets = || json!([".flight:not(.dropped)", ".flight.dropped"].map(|kind| room.browser.count(kind)));

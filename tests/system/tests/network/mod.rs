@@ -1,7 +1,7 @@
 //! `testnet` with real nodes, miners and wallets.
 
 mod age;
-mod attack;
+pub mod attack;
 mod bitflip;
 mod changes;
 mod class;
@@ -11,6 +11,7 @@ mod engines;
 mod errors;
 mod events;
 mod fees;
+mod laptop;
 mod lifecycle;
 mod light;
 mod miners;
@@ -22,5 +23,6 @@ mod people;
 mod released;
 mod saved;
 mod state;
+mod terminals;
 mod upgrade;
 mod watching;

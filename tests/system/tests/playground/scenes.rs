@@ -77,6 +77,7 @@ fn scenes_are_in_sight_on_every_screen() {
 fn a_fork_begins_with_one_history() {
     let page = Page::start();
     page.open("v1&do=5:mine-3&at=5.1");
+    page.click("#do-scenes");
     page.click("[data-scene='fork']");
     for text in ["Both find one", "To the question", "Let the miners work", "Show the answer"] {
         page.sees_within(LIMIT, text, || page.browser.texts("#go:not([hidden])") == [text]);

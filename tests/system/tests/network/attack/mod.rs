@@ -1,7 +1,7 @@
 //! The 51 % attack, with real nodes, miners and wallets. The shares are so extreme that the outcome does not depend on chance.
 
 mod facts;
-mod lesson;
+pub mod lesson;
 mod odds;
 mod pause;
 mod story;

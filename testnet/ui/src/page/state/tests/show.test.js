@@ -105,10 +105,10 @@ test("an interrupted attack says what became of the payment", async () => {
     assert.equal(stage.said(), "The attack ended early. Bob keeps the payment, which has 2 confirmations.");
 });
 
-test("the page says that a terminal waits", async () => {
+test("a terminal's attack has the usual sentence", async () => {
     const stage = await page();
     stage.apply({ type: "attack", attack: attack("preparing", { waits_for_enter: "paying", is_paused: true }) });
-    assert.equal(stage.said(), "Alice is ready to pay Bob. The attack waits for Enter in the terminal.");
+    assert.equal(stage.said(), "Alice has cut off a node of her own. Now she pays Bob, through another one.");
     assert.equal(stage.shown().attacker?.isOpen, false);
 });
 

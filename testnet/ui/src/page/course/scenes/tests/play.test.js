@@ -10,7 +10,7 @@ test("an attack may go on in another window", async () => {
     const sent = [];
     const source = /** @type {any} */ ({ control: async (action) => sent.push(action) });
     const card = /** @type {any} */ ({ tell() {}, answer() {}, offer() {} });
-    const model = /** @type {any} */ ({ attack: { phase: "shipped", waits_for: "shipped" } });
+    const { model } = await modelOf(state({ attack: { phase: "shipped", waits_for: "shipped" } }));
     const play = new Play(card, model, source);
     const end = scenesFor(source, () => true)
         .find(({ id }) => id === "attack")
@@ -54,4 +54,23 @@ async function blocksToCalm(blocks, tips) {
 test("a scene mines one block to end a tie, and none to end another fork", async () => {
     assert.equal(await blocksToCalm([block(6), block(6, "b", "a")], ["a6", "a6", "b6", "b6"]), 1);
     assert.equal(await blocksToCalm([block(6), block(7), block(6, "b", "a")], ["a7", "a7", "b6", "b6"]), 0);
+});
+
+test("a step that stays impossible ends its scene", async (context) => {
+    let now = 0;
+    context.mock.method(performance, "now", () => now);
+    const play = new Play(/** @type {any} */ ({ offer() {} }), null, null);
+    const problem = play.run(() =>
+        play.until(
+            () => false,
+            () => now !== 5000,
+        ),
+    );
+
+    for (now of [1000, 5000, 7000]) play.look();
+    assert.notEqual(play.waiting, null);
+
+    now = 9000;
+    play.look();
+    assert.match(await problem, /cannot go on/);
 });

@@ -1,0 +1,129 @@
+//! What happens to a network on a laptop: processes are suspended, and the clock is put back.
+
+use std::fs::{self, File};
+use std::os::unix::process::ExitStatusExt;
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+use tally_net::network::Settings;
+use tally_system::network::{Background, Net, PATIENCE, outcome, testnet, until};
+
+fn send(pid: u32, signal: Signal) {
+    kill_process(Pid::from_raw(pid.cast_signed()).expect("a process id"), signal).expect("sent");
+}
+
+/// A suspended process. It continues when this is dropped, also if the test fails.
+struct Suspended(u32);
+
+impl Suspended {
+    fn new(pid: u32) -> Suspended {
+        send(pid, Signal::STOP);
+        Suspended(pid)
+    }
+
+    fn first_node_of(net: &Net) -> Suspended {
+        Suspended::new(serde_json::from_value(net.report["nodes"][0]["pid"].clone()).expect("it runs"))
+    }
+}
+
+impl Drop for Suspended {
+    fn drop(&mut self) {
+        send(self.0, Signal::CONT);
+    }
+}
+
+/// A command in the background, and what it has printed.
+struct Watched {
+    process: Background,
+    log: tempfile::NamedTempFile,
+}
+
+impl Watched {
+    fn start(net: &Net, words: &[&str]) -> Watched {
+        let log = tempfile::NamedTempFile::new().expect("a file");
+        let output = || File::options().append(true).open(log.path()).expect("opened");
+        let child = testnet(words).arg("--dir").arg(net.layout.dir()).stdout(output()).stderr(output()).spawn();
+        Watched { process: Background(child.expect("it starts")), log }
+    }
+
+    fn says(&self, text: &str) {
+        until(text, || fs::read_to_string(self.log.path()).expect("readable").contains(text).then_some(()));
+    }
+
+    fn interrupt(&mut self) {
+        send(self.process.0.id(), Signal::TERM);
+        assert!(self.process.0.wait().expect("it ends").signal().is_some());
+    }
+}
+
+#[test]
+fn a_suspended_up_gets_no_abandoned_payment() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+    let suspended = Suspended::new(net.pid());
+
+    let mut abandoned = Watched::start(&net, &["pay", "7"]);
+    let mut patient = Watched::start(&net, &["pay", "3"]);
+    let (code, _, notes) = outcome(testnet(["status", "--dir"]).arg(dir.path()));
+    assert!(code == 0 && notes.contains("up` does not answer"), "{notes}");
+
+    patient.says("has sent nothing yet");
+    abandoned.says("has sent nothing yet");
+    abandoned.interrupt();
+    drop(suspended);
+
+    assert!(patient.process.0.wait().expect("it ends").success());
+    net.control(&["mine"]);
+    assert_eq!(net.wallet("bob", &["balance"])["confirmed"], 1003 * 100_000_000_u64);
+}
+
+#[test]
+fn an_interrupted_request_gets_a_warning() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+
+    let mut mining = Watched::start(&net, &["mine", "--blocks", "100000"]);
+    until("it has sent its request", || net.client(0).blockchain_info().ok().filter(|info| info.blocks.get() > 0));
+    mining.interrupt();
+    mining.says("may still be carried out");
+}
+
+#[test]
+fn a_late_request_leaves_no_miner_paused() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "8", "--made-for", "50k"]);
+    let mut impatient = net.client(0);
+    impatient.limit_calls(Duration::from_millis(100));
+
+    let suspended = Suspended::first_node_of(&net);
+    net.control(&["speed", "0.5"]);
+    for _ in 0..10 {
+        assert!(impatient.set_mining_limit(Some(0.0)).is_err());
+    }
+    drop(suspended);
+
+    until("the wanted limit", || net.client(0).mining_info().ok()?.miner.filter(|miner| miner.limit == Some(4.0)));
+}
+
+#[test]
+fn the_named_command_helps_after_a_fast_clock() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "2k", "--spacing", "1"]);
+
+    // The node forgets this date when it restarts. The first block fixes the schedule of a testnet's clock.
+    net.client(0).set_clock_ahead(5 * 3_600).expect("allowed");
+    let miner = Settings::of_existing(&net.layout).expect("settings").miner;
+    for _ in 0..12 {
+        net.client(0).generate_one(PATIENCE, &miner).expect("a block");
+    }
+    net.control(&["restart", "node-1"]);
+    net.control(&["limit", "node-1", "2k"]);
+
+    let status = || outcome(testnet(["status", "--dir"]).arg(dir.path())).1;
+    let text = until("the cause comes first", || Some(status()).filter(|text| text.starts_with("No block comes")));
+    assert!(text.contains("testnet mine --dir") && !text.contains("a block every"), "{text}");
+
+    net.control(&["mine"]);
+    until("the miner goes on", || net.client(0).blockchain_info().ok().filter(|info| info.blocks.get() > 13));
+    until("the status says so", || status().contains("a block every").then_some(()));
+}
