@@ -115,14 +115,14 @@ def save_film(name: str, *parts: tuple[list[bytes], float]) -> None:
 
 def split() -> None:
     with control_room() as page:
-        page.press("Split and heal", "Cut the links between them")
+        page.press("Scenes", "Split and heal", "Cut the links between them")
         save_still(page.film("To the question")[-1], "control-room.png")
 
 
 def attack() -> bool:
     """Returns False if this makes no good film: Alice had too much or too little luck, or the pictures are too few."""
     with control_room() as page:
-        page.press("Watch a 51 % attack", "Alice pays Bob")
+        page.press("Watch a 51 % attack", "Start", "Alice pays Bob")
         page.read("in secret")
         race = page.film("Bob hands over the goods")
         labels = page.browser.find_element("css selector", "#double-spend").get_attribute("textContent") or ""
