@@ -33,8 +33,8 @@ const POLL_EVERY: Duration = Duration::from_millis(20);
 
 const MAX_CONFIRMATIONS: u32 = 100;
 
-/// The attack that was started in the control room, at most one at a time. It runs as a process of its own,
-/// `testnet attack`, and ends with the network at the latest.
+/// The process `testnet attack`, of which a network has at most one. If the control room has started it, it is a child,
+/// and ends with the network at the latest.
 #[derive(Debug, Default)]
 pub struct AttackProcess {
     state: Mutex<ProcessState>,
@@ -151,7 +151,12 @@ impl AttackProcess {
     /// Stops the attack only if the control room has started it.
     pub fn stop_own(&self, layout: &Layout) -> Result<Answer, Error> {
         let Some(child) = self.take() else {
-            if self.watched().is_some_and(|watched| !watched.is_finished) {
+            // A page's "End" and the end of its scene both stop the attack.
+            if lock(&self.state).stopping {
+                until(STOP_LIMIT + NODE_LIMIT, POLL_EVERY, || (!lock(&self.state).stopping).then_some(()));
+                return Err(Refusal::plain("refusal.attack-over").with_code(1).into());
+            }
+            if self.watched().is_some_and(|watched| !watched.is_finished) && is_running(layout) {
                 return Err(attack_runs());
             }
             let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };

@@ -158,7 +158,10 @@ impl Controls {
     }
 
     fn show_stopped_attack(&self) {
-        self.forget_unfinished_attack();
+        // A terminal may have started another one at the same moment.
+        if !is_running(&self.net.layout) {
+            self.forget_unfinished_attack();
+        }
         self.show_unreported_end(json!(LocalizedMessage::plain("story.stopped")));
     }
 
@@ -169,7 +172,9 @@ impl Controls {
         }
 
         let log = self.attack.failure(&self.net.layout)?;
-        self.show_unreported_end(json!(log.trim_start_matches("error: ").replace(" / hint: ", ". ")));
+        self.show_unreported_end(json!(
+            log.trim_start_matches("error: ").trim_end_matches('.').replace(" / hint: ", ". ")
+        ));
         Some(LocalizedMessage::new("notice.attack-failed", json!({ "log": log })))
     }
 

@@ -164,6 +164,8 @@ fn require_one_chain(layout: &Layout) -> Result<(), Error> {
     let message = match state.mining {
         _ if is_divided => "an attack needs nodes that agree on one chain",
         Mining::ChainAheadOfClock => "an attack needs nodes that can mine",
+        // A scene may have paused them. The first report of an attack would end that scene.
+        Mining::Paused => return Err(Error::NobodyMines { dir: layout.dir().to_owned() }),
         _ => return Ok(()),
     };
 

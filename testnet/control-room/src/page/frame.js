@@ -80,7 +80,8 @@ window.addEventListener("message", ({ source, data }) => {
 
 // These open the page's address again, and a frame has none.
 byId("language").closest("label").remove();
-for (const id of ["to-lecture", "more-languages", "class-notes"]) byId(id).classList.add("cannot");
+for (const id of ["to-lecture", "give-lecture", "class-notes"]) byId(id).classList.add("cannot");
+for (const button of document.querySelectorAll("button.language")) button.classList.add("cannot");
 
 // A frame can open no window, so the buttons for the class stand beside its code.
 byId("class-people").classList.add("cannot");

@@ -1,6 +1,7 @@
 //! What the page shows of an attack. `network/attack/` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
+use tally_net::nodes::processes::End;
 use tally_room::access;
 use tally_system::sight::{SIZES, everything_is_in_sight};
 use tally_testnet_core::controls::Action;
@@ -213,6 +214,12 @@ fn only_the_user_stops_a_terminals_attack() {
     assert!(lesson.last_screen().contains("The attack was stopped on the page"));
     room.click("#watch-attack");
     room.offers("Start");
+
+    // After Ctrl-C in the terminal, the page returns to the network without a click.
+    let lesson = Lesson::start(room.dir(), "--dir .");
+    waits_for_enter(&room, "Alice pays Bob");
+    lesson.signal(End::Ask);
+    room.sees("the network", || room.browser.count("body[data-scene]") == 0);
 }
 
 #[test]

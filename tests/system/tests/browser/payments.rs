@@ -132,7 +132,9 @@ fn the_next_block_is_reached_behind_a_cheap_parent() {
     room.answered("#pay-answer");
 
     room.mine(0);
-    room.sees("both are confirmed", || room.browser.texts(".transfer .note") == ["in block 13, 1 confirmation"; 2]);
+    room.sees("both are confirmed", || {
+        room.browser.texts(".transfer:nth-child(-n + 2) .note") == ["in block 13, 1 confirmation"; 2]
+    });
 }
 
 /// The node's entry for the newest payment on the stage. The page must show its fee rate, to one decimal.

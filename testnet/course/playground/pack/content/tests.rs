@@ -36,7 +36,7 @@ fn every_element_that_scripts_need_exists() {
 fn the_page_has_no_words_of_its_own() {
     let page = stage::content().into_string() + &content().into_string();
     for (tag, text) in page.split('<').filter_map(|part| part.split_once('>')) {
-        let has_words = text.chars().any(char::is_alphabetic) && text.trim() != "TALLY";
+        let has_words = text.chars().any(char::is_alphabetic) && !["TALLY", "Tallystick"].contains(&text.trim());
         assert!(!has_words || tag.contains(" lang="), "{text} belongs into the files of words");
     }
     for attribute in ["aria-label=", " title=", "placeholder="] {

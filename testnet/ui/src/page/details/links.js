@@ -79,10 +79,10 @@ export class Links {
         const isCut = link.state === "cut";
         const seconds = (link.delay_ms ?? 0) / 1000;
         setText(row.state, seconds > 0 && !isCut ? say("network.delay", { seconds }) : say(STATES[link.state]));
-        setText(row.button, isCut ? say("bar.heal") : say("links.cut"));
+        setText(row.button, isCut ? say("links.heal-short") : say("links.cut"));
         setAttribute(row.button, "aria-label", isCut ? say("links.heal-one", ends) : say("links.cut-one", ends));
         row.slow.hidden = isCut || !this.controls.can("slow");
-        setText(row.slow, seconds > 0 ? say("bar.heal") : say("links.slow"));
+        setText(row.slow, seconds > 0 ? say("links.heal-short") : say("links.slow"));
         setAttribute(
             row.slow,
             "aria-label",

@@ -21,7 +21,7 @@ export class Bar {
     constructor(model, controls, card) {
         this.model = model;
         this.controls = controls;
-        this.speeds = buttons("#speeds button");
+        this.speeds = buttons("#speeds > button");
         this.openers = buttons("[aria-controls]");
         /** The button whose drawer is open. @type {HTMLElement | null} */
         this.opener = null;
@@ -31,7 +31,7 @@ export class Bar {
         this.offerControls();
         this.offerScenes(card);
         this.offerDrawers();
-        for (const button of buttons("button:is([data-control], [data-scene]), #speeds button"))
+        for (const button of buttons("button:is([data-control], [data-scene]), #speeds > button"))
             button.disabled = !controls.allowed;
     }
 
@@ -102,9 +102,9 @@ export class Bar {
         setText(byId("do-crowd"), crowd ? say("bar.crowd.end") : say("bar.crowd"));
 
         const links = [...this.model.links.values()];
-        const isCut = links.some((link) => link.state === "cut");
-        byId("do-heal").hidden = !isCut && !links.some((link) => link.delay_ms);
-        byId("do-split").hidden = isCut || links.length === 0;
+        const needsHealing = links.some((link) => link.state === "cut" || link.delay_ms);
+        byId("do-heal").hidden = !needsHealing;
+        byId("do-split").hidden = needsHealing || links.length === 0;
 
         if (speed > 0) this.lastSpeed = speed;
         setText(byId("do-pause"), speed > 0 ? say("bar.pause-miners") : say("bar.resume"));

@@ -108,14 +108,14 @@ fn menus() -> Markup {
                 button type="button" value="1" aria-pressed="true" { "1×" }
             }
             a #to-details href="#details" data-say="details.title" {}
-            a href="#lecture" data-say="more.lecture" {}
+            a #give-lecture href="#lecture" data-say="more.lecture" {}
             a #to-more href="#more" data-say="bar.overview" {}
             (welcome::languages())
         }
     }
 }
 
-/// The buttons on the left change the network, and those on the right open something.
+/// The buttons on the left change the network, and those on the right lead elsewhere.
 fn buttons() -> Markup {
     html! {
         nav.actions data-say-label="bar.title" {

@@ -7,9 +7,6 @@ import { percent, say, told } from "../../common/words.js";
 /** @typedef {import("./play.js").Play} Play */
 /** @typedef {{ share: number, confirmations: number }} Terms Alice's share of the hash rate, and what Bob waits for. */
 
-/** The id of the scene that has a button of its own. */
-export const ATTACK = "attack";
-
 /** @type {Terms} */
 export const MAJORITY = { share: 0.6, confirmations: 2 };
 /** @type {Terms} */
@@ -113,7 +110,8 @@ async function beginPhase(play, phase) {
         await ask(say("scene.attack.valid"), say("break.ask"));
     }
 
-    if (!isOver()) await play.control("go_on");
+    // Another page may be faster.
+    if (!isOver()) await play.control("go_on", {}, "refusal.nobody-waits");
 }
 
 /** @param {Record<string, any>} attack */
@@ -178,8 +176,11 @@ const attackWith = (terms) => ({
     },
 });
 
-/** @type {import("./scenes.js").Scene[]} */
-export const ATTACKS = [
-    { id: ATTACK, title: say("scene.attack"), ...attackWith(MAJORITY) },
-    { id: "patience", title: say("scene.patience"), ...attackWith(MINORITY) },
-];
+/** @type {import("./scenes.js").Scene} */
+export const majorityAttack = { id: "attack", title: say("scene.attack"), ...attackWith(MAJORITY) };
+
+/** @type {import("./scenes.js").Scene} */
+export const minorityAttack = { id: "patience", title: say("scene.patience"), ...attackWith(MINORITY) };
+
+/** The id of the scene that has a button of its own. */
+export const ATTACK = majorityAttack.id;

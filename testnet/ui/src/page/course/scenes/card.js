@@ -107,7 +107,7 @@ export class Card {
     enter(scene) {
         this.scene = scene;
         this.isOver = false;
-        setText(this.title, scene?.title ?? say("scene.title"));
+        setText(this.title, scene?.title ?? "");
         setText(this.problem, "");
         byId("card").hidden = !scene;
         this.tell(scene ? say("scene.starts") : "", null);
@@ -136,6 +136,7 @@ export class Card {
         const play = new Play(this, this.model, this.source);
         play.asks = how === "asking";
         play.terms = terms;
+        play.isJoined = isJoined;
         play.followsAttack = isJoined;
         this.play = play;
         this.onStart();
@@ -160,7 +161,7 @@ export class Card {
 
         this.finish(problem);
         // An attack from elsewhere has prevented the scene.
-        if (problem && !isJoined && !this.source.isSimulated) this.rejoin(problem);
+        if (problem && !isJoined && !this.source.isSimulated) this.joinAttack(problem);
         return problem;
     }
 
@@ -179,8 +180,8 @@ export class Card {
             return;
         }
 
-        // A page that only watches has no button to go on with.
-        if (!this.source.allowed) {
+        // Nobody may be at a page that has only joined. The headline says for a while how the attack has ended.
+        if (this.play.isJoined && !problem && !this.isAsking) {
             this.close();
             if (this.model.attack) moments.end(this.model.attack, endedAt);
             return;
@@ -258,20 +259,21 @@ export class Card {
         const mustStop = source.allowed && model.runningAttack && !source.isSimulated;
         const stopped = mustStop ? source.control("stop_attack", {}, !isWanted) : null;
 
+        const { isJoined } = this.play;
         const opener = byId(this.scene.id === ATTACK ? "watch-attack" : "do-scenes");
         this.close();
         rescueFocus(opener);
 
         const answer = await stopped;
-        if (answer && isStillRunning(answer)) this.rejoin(isWanted ? refusal(answer) : "");
-        else if (!source.setScene) await repair(model, source);
+        if (answer && isStillRunning(answer)) this.joinAttack(isWanted ? refusal(answer) : "");
+        else if (source.isSimulated || (!source.setScene && !isJoined)) await repair(model, source);
     }
 
     /**
-     * Returns to an attack that goes on.
-     * @param {string} problem
+     * Shows the attack that runs, if there is one.
+     * @param {string} problem Why the last scene has failed. It stays in sight.
      */
-    rejoin(problem) {
+    joinAttack(problem) {
         if (!this.model.runningAttack) return;
         this.left = undefined;
         this.start(ATTACK, "joining");
@@ -366,7 +368,7 @@ export class Card {
 
     /** Call this when something has changed. */
     draw() {
-        if (this.missesAttack) this.start(ATTACK, "joining");
+        if (this.missesAttack) this.joinAttack(this.play?.followsAttack ? this.problem.textContent : "");
         if (!this.play) return;
         this.play.look();
         this.write();

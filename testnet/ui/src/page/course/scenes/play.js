@@ -25,6 +25,8 @@ export class Play {
         this.asks = true;
         /** What the user has chosen for an attack. @type {import("./attack.js").Terms | null} */
         this.terms = null;
+        /** Whether the scene has begun in the middle of an attack. */
+        this.isJoined = false;
         /** Whether the scene tells the attack that runs, or is starting one. */
         this.followsAttack = false;
         /** How many times as fast as real time the network runs. */
@@ -167,12 +169,12 @@ export class Play {
         await read;
     }
 
-    /** Carries out a control. A refusal ends the scene. */
-    async control(action, body = {}) {
+    /** Carries out a control. A refusal ends the scene, unless it has the key `harmless`. */
+    async control(action, body = {}, harmless = "") {
         this.check();
         const answer = await this.source.control(action, body, true);
         this.check();
-        if (!answer.ok) throw new Error(refusal(answer));
+        if (!answer.ok && answer.error_said?.key !== harmless) throw new Error(refusal(answer));
         return answer;
     }
 

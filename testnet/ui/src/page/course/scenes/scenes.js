@@ -2,7 +2,7 @@
 // says why. The attacks are in attack.js, and the scenes that only a simulated network can show in lessons.js. play.js
 // has what a scene can use.
 
-import { ATTACKS } from "./attack.js";
+import { majorityAttack, minorityAttack } from "./attack.js";
 import { mean } from "../../common/dom.js";
 import { LESSONS } from "./lessons.js";
 import { COLOUR, currentVersion, person, whereIs } from "../../state/money.js";
@@ -286,7 +286,7 @@ const luck = {
     },
 };
 
-const SCENES = [payment, fork, split, ...ATTACKS, luck, ...LESSONS];
+const SCENES = [payment, fork, split, majorityAttack, minorityAttack, luck, ...LESSONS];
 
 /**
  * The scenes that a network can show.
