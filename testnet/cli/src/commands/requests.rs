@@ -3,16 +3,17 @@
 //! The system accepts connections for a suspended process, and keeps their requests until it continues. A payment would
 //! then be made long after its command was interrupted. So a harmless request always goes first.
 
-use std::process;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 use std::time::Duration;
+use std::{process, thread};
 
-use signal_hook::consts::SIGINT;
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
 use signal_hook::low_level::emulate_default_handler;
 use tally_net::files::{Error, Layout};
 use tally_process::lines::say;
-use tally_process::signals;
+use tally_process::{signals, threads};
 use tally_room::access::{self, Client};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
@@ -35,11 +36,21 @@ pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
 /// Sends a request that changes something, as soon as `up` answers.
 pub fn send<T>(layout: &Layout, request: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     wait_for_up(layout);
-    warn_on_interrupt();
+    access::of_running(layout)?;
+
+    static WATCH: Once = Once::new();
+    WATCH.call_once(|| {
+        warn_on_interrupt();
+        note_later_silence(layout.clone());
+    });
 
     IS_PENDING.store(true, Ordering::SeqCst);
     let answer = request();
     IS_PENDING.store(false, Ordering::SeqCst);
+
+    if matches!(answer, Err(Error::NotRunning { .. })) {
+        say("warning: the request got no answer, and may have been carried out; check before you repeat it");
+    }
     answer
 }
 
@@ -60,18 +71,32 @@ fn is_silent_for(layout: &Layout, limit: Duration) -> bool {
     Client::of(layout).is_ok_and(|client| client.is_silent_for(limit))
 }
 
+/// Ctrl-Z may also come while `up` works on the request. The thread ends with the command.
+fn note_later_silence(layout: Layout) {
+    let _ = threads::spawn("watch-up", move || {
+        loop {
+            thread::sleep(PATIENCE);
+            if is_up_silent(&layout) && IS_PENDING.load(Ordering::SeqCst) {
+                return say(UP_IS_SILENT);
+            }
+        }
+    });
+}
+
+/// If the system refuses this, Ctrl-C ends the command without the warning.
 fn warn_on_interrupt() {
-    static CATCH: Once = Once::new();
-    let warn = || {
+    let is_terminated = Arc::new(AtomicBool::new(false));
+    let by_sigterm = Arc::clone(&is_terminated);
+
+    let caught = signals::on_stop(move || {
         if IS_PENDING.load(Ordering::SeqCst) {
             say("warning: the request was sent, and may still be carried out; check before you repeat it");
         }
 
         // A shell leaves a loop only if the signal itself has ended the command.
-        let _ = emulate_default_handler(SIGINT);
-        process::exit(128 + SIGINT);
-    };
-
-    // If this fails, Ctrl-C ends the command without the warning.
-    CATCH.call_once(|| drop(signals::on_stop(warn)));
+        let signal = if is_terminated.load(Ordering::SeqCst) { SIGTERM } else { SIGINT };
+        let _ = emulate_default_handler(signal);
+        process::exit(128 + signal);
+    });
+    let _ = caught.and_then(|()| flag::register(SIGTERM, by_sigterm));
 }

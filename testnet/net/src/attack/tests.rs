@@ -309,7 +309,10 @@ fn a_copy_has_the_chain_but_no_secrets() {
 
 #[test]
 fn bob_never_sees_four_of_three() {
-    let lines = drawn(&race(Phase::Mining, 4, 1), 80);
+    let mut now = race(Phase::Mining, 4, 1);
+    now.chains.confirmations = 4;
+
+    let lines = drawn(&now, 80);
     assert_eq!(lines[4], "  Bob, the merchant     sees 4 confirmations; is ready to ship");
 }
 

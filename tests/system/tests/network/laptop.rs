@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::os::unix::process::ExitStatusExt;
-use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tally_net::network::Settings;
@@ -13,10 +12,10 @@ fn send(pid: u32, signal: Signal) {
 }
 
 /// A suspended process. It continues when this is dropped, also if the test fails.
-struct Suspended(u32);
+pub struct Suspended(u32);
 
 impl Suspended {
-    fn new(pid: u32) -> Suspended {
+    pub fn new(pid: u32) -> Suspended {
         send(pid, Signal::STOP);
         Suspended(pid)
     }
@@ -92,15 +91,16 @@ fn an_interrupted_request_gets_a_warning() {
 fn a_late_request_leaves_no_miner_paused() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "8", "--made-for", "50k"]);
-    let mut impatient = net.client(0);
-    impatient.limit_calls(Duration::from_millis(100));
 
-    let suspended = Suspended::first_node_of(&net);
+    let node = Suspended::first_node_of(&net);
     net.control(&["speed", "0.5"]);
-    for _ in 0..10 {
-        assert!(impatient.set_mining_limit(Some(0.0)).is_err());
-    }
-    drop(suspended);
+
+    // This stands for a request to pause that the node carries out last. `up` must not look before it.
+    let up = Suspended::new(net.pid());
+    drop(node);
+    net.client(0).uptime().expect("it answers");
+    net.client(0).set_mining_limit(Some(0.0)).expect("it answers");
+    drop(up);
 
     until("the wanted limit", || net.client(0).mining_info().ok()?.miner.filter(|miner| miner.limit == Some(4.0)));
 }

@@ -171,7 +171,7 @@ impl<'a, 'r> Race<'a, 'r> {
 
     /// If the wallet has just paid somebody, it may select change that no block contains yet. The attacker's node does
     /// not know that coin, so this waits for the next block.
-    pub(super) fn sign_conflicting_payments(&self) -> Result<Payments, Error> {
+    pub(super) fn sign_conflicting_payments(&mut self) -> Result<Payments, Error> {
         let wallet = Wallet::of(&self.context.programs.wallet, self.context.layout, PEOPLE[0]);
         let wallet = wallet.by_way_of(&self.processes.nodes, 0);
 
@@ -187,6 +187,7 @@ impl<'a, 'r> Race<'a, 'r> {
             if verdicts.iter().all(|verdict| verdict.allowed) || Instant::now() >= end {
                 return Ok(payments);
             }
+            self.supervise()?;
             self.context.interrupts.pause(ASK_EVERY)?;
         }
     }

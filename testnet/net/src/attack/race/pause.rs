@@ -57,7 +57,15 @@ impl Race<'_, '_> {
         // A limit that was 0 before the pause stays so. Then only the supervisor can say that it has ended.
         self.pause_lock = None;
         let layout = self.context.layout;
-        wait_for_supervisor(self.context, || Ok(!self.honest.merchants().is_paused()? || has_pause_ended(layout)?))?;
+        let have_resumed = || Ok(!self.honest.merchants().is_paused()? || has_pause_ended(layout)?);
+
+        // While `up` is suspended, the honest miners stay paused. She would mine alone, and win with any share.
+        if !wait_for_supervisor(self.context, have_resumed)? {
+            self.context.screen.tell("The miners stay paused: `up` does not answer. After Ctrl-Z, type `fg` there.")?;
+            while !wait_for_supervisor(self.context, have_resumed)? {
+                layout.require_running()?;
+            }
+        }
 
         self.are_miners_paused = false;
         self.update_attackers_miner()?;

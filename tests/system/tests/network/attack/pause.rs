@@ -16,6 +16,7 @@ use tempfile::TempDir;
 
 use super::facts::{Facts, assert_says, record};
 use super::lesson::Lesson;
+use crate::network::laptop::Suspended;
 
 /// Each honest node's limit, in H/s.
 fn limits(layout: &Layout) -> Vec<f64> {
@@ -271,6 +272,23 @@ fn a_hanging_node_does_not_stop_the_pause() {
     lesson.answer("Bob ships");
     slow.wait_for_limits(&[0.5, 0.5]);
 
+    lesson.signal(End::Ask);
+    lesson.last_screen();
+}
+
+#[test]
+fn she_never_mines_alone_while_up_is_suspended() {
+    let slow = SlowNet::up(&["--nodes", "1", "--no-web"]);
+    let mut lesson = Lesson::start(slow.dir.path(), "--dir .");
+    lesson.sees("Enter: Alice pays");
+
+    let up = Suspended::new(slow.net.pid());
+    lesson.answer("Alice pays");
+    lesson.sees("The miners stay paused");
+    assert_nobody_mines(&slow.net.layout);
+
+    drop(up);
+    slow.wait_for_limits(&[1.0]);
     lesson.signal(End::Ask);
     lesson.last_screen();
 }
