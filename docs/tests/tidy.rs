@@ -173,7 +173,11 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
         &[],
     ),
     // The one crate that has all programs in it, and the one that no other imports.
-    ("tallystick", &["tally-process", "tally-rpc", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"], &[]),
+    (
+        "tallystick",
+        &["tally-process", "tally-rpc", "tally-node", "tally-wallet", "tally-miner", "tally-testnet"],
+        &["tally-primitives"],
+    ),
     (
         "tally-benches",
         &[

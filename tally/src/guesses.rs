@@ -37,6 +37,12 @@ pub fn without_program<'a>(all: &'a Command, line: &[&'a str]) -> Option<Guess<'
         return Some(typed.run(&command));
     }
 
+    if let ["generate", blocks, ..] = typed.words[..]
+        && is_number(blocks)
+    {
+        return typed.hint(&["testnet", "mine", "--blocks", blocks]);
+    }
+
     let meant = changing(all, &typed);
     if let [only] = &meant[..]
         && parse(all, only) == Err(ErrorKind::DisplayHelp)
@@ -236,7 +242,7 @@ fn changing<'a>(all: &'a Command, typed: &Typed<'a>) -> Vec<Words<'a>> {
     let known = match typed.words[..] {
         ["send" | "pay" | "transfer" | "sendtoaddress", ref payment @ ..] => sending(payment, &typed.options),
         ["getnewaddress"] => Some(NEW_ADDRESS.to_vec()),
-        ["mine" | "generate", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
+        ["mine", blocks] if is_number(blocks) => Some(vec!["testnet", "mine", "--blocks", blocks]),
         [method, ..] if is_method(TALLY, method) => Some(joined(&["node", "rpc"], &typed.words)),
         _ => None,
     };

@@ -16,13 +16,13 @@
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`table`] | aligned columns of text |
+//! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | `spelling` | which known word a mistyped one means |
 //! | [`node_settings`] | the keys of a node's configuration file, and its mistakes |
 //! | [`arguments`] | the command line and the environment |
-//! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`threads`] | starts threads on a system that may refuse them |
 //! | [`lookup`] | looks up the names of hosts and of network interfaces |

@@ -1,10 +1,9 @@
 //! The signs with which programs draw coins, chains and bars on a terminal.
 
 use std::borrow::Cow;
+use std::env;
 
 use tally_primitives::flow::CoinState;
-
-use crate::arguments::variable;
 
 /// Each sign, and the ASCII sign that takes its place. Both are one column wide.
 const ASCII: [(&str, char); 15] = [
@@ -50,7 +49,8 @@ pub fn shown(drawing: &str) -> Cow<'_, str> {
 }
 
 pub(crate) fn has_unicode() -> bool {
-    let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find_map(variable).unwrap_or_default();
+    let mut values = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(env::var_os);
+    let locale = values.find(|value| !value.is_empty()).unwrap_or_default();
     cfg!(windows) || locale.to_string_lossy().to_ascii_lowercase().replace('-', "").contains("utf8")
 }
 

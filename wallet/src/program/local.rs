@@ -205,6 +205,7 @@ pub fn usage_hint(error: &clap::Error, words: &[OsString]) -> Option<String> {
 
     let mut words = words.to_vec();
     words.remove(words.iter().rposition(|other| *other == *word)?);
+    arguments::try_parse::<Arguments>(words.clone()).ok()?;
     Some(format!("-w chooses a person's wallet: `{}`", as_person(&word, &words)))
 }
 

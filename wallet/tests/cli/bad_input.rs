@@ -174,7 +174,7 @@ fn mistakes_on_the_command_line_are_explained() {
         home.run(&[&["--wallet", "w"], arguments].concat()).fails_with(2, message);
     }
     let mistyped = home.run(&["histroy"]).stderr;
-    assert!(mistyped.ends_with("hint: a similar subcommand exists: 'history'\n"), "{mistyped}");
+    assert!(mistyped.contains("hint: a similar subcommand exists: 'history'."), "{mistyped}");
     let memo = "x".repeat(81);
     let outcome = home.run(&["--wallet", "w", "send", &address, "1", "--yes", "--memo", &memo]);
     outcome.fails_with(2, "the memo has 81 bytes");

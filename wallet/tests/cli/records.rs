@@ -47,7 +47,7 @@ fn only_terminals_with_colours_get_a_code() {
     let (home, _node, alice, _) = home();
     let shown = |kind: &str| {
         let mut command = home.command(&["--wallet", "alice", "receive"]);
-        crate::contracts::terminal::Terminal::start(command.env("TERM", kind)).finish()
+        crate::contracts::terminal::Terminal::start(command.env("TERM", kind).env("LC_ALL", "C.UTF-8")).finish()
     };
     assert_eq!(shown("dumb"), format!("{alice}\n"));
     assert!(shown("xterm").contains('█'));

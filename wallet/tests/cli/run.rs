@@ -29,7 +29,8 @@ impl Outcome {
     #[track_caller]
     pub fn fails_with(&self, code: i32, text: &str) {
         assert_eq!(self.code, code, "{self:?}");
-        let lines: Vec<&str> = self.stderr.lines().collect();
+        let before_commands = self.stderr.split("The everyday commands are:").next().unwrap_or_default();
+        let lines: Vec<&str> = before_commands.lines().collect();
         let (first, rest) = lines.split_first().unwrap_or_else(|| panic!("no message: {self:?}"));
         assert!(first.starts_with("error: ") && first.contains(text), "{self:?}");
         assert!(rest.len() <= 1 && rest.iter().all(|line| line.starts_with("hint: ")), "{self:?}");

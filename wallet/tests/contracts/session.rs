@@ -18,7 +18,7 @@ impl Machine {
 
     fn start(&self, arguments: &[&str]) -> Terminal {
         let mut command = isolated::command_in(env!("CARGO_BIN_EXE_wallet"), self.0.path());
-        command.args(arguments);
+        command.args(arguments).env("LC_ALL", "C.UTF-8");
         Terminal::start(&command)
     }
 

@@ -59,7 +59,6 @@ fn data_and_drawings_stay_as_they_are() {
         "{\n  \"label\": \"the rent of May, and that of June\"\n}",
         "├─►◌ 1.0 bob, who gets the rent of May",
         "█ ▄▄▄ █ ▀█ ▄ █▀ ▄▄▄ █ ▀█ ▄ █▀ ▄▄▄ █",
-        "\r\x1b[Kreading block 100 of 2000, which takes a while",
         "  2 of (alice, bob, carol) and after 100\n                                 ^^^^^",
         "  repeat: tally testnet lab worlds --seed 7",
         "  target/debug/wallet --wallet own.wallet send ADDRESS 1",

@@ -1,5 +1,7 @@
 //! What a wrong command line probably means. A guess is only a hint, so it never changes a command that works.
 
+use std::path::Path;
+
 use tally_primitives::units::Amount;
 
 /// Other tools' name for `--spacing`.
@@ -11,6 +13,7 @@ pub fn meant(words: &[&str]) -> Option<Vec<String>> {
     let is_amount = |word: &str| word == "max" || word.parse::<Amount>().is_ok();
 
     let share;
+    let file;
     let command = match *words {
         ["up"] if options.iter().any(|option| option.starts_with(BLOCK_TIME)) => vec!["testnet", "up"],
         ["attack", number] => {
@@ -18,7 +21,11 @@ pub fn meant(words: &[&str]) -> Option<Vec<String>> {
             share = if is_percent { format!("{number}%") } else { number.to_owned() };
             vec!["testnet", "attack", "--share", &share]
         }
-        ["snapshot"] => vec!["testnet", "save", "lesson.tar.gz"],
+        ["snapshot"] => {
+            // `save` would replace an earlier file.
+            file = (1..100).map(|number| format!("snapshot-{number}.tar.gz")).find(|name| !Path::new(name).exists())?;
+            vec!["testnet", "save", &file]
+        }
         ["snapshot", file] => vec!["testnet", "save", file],
         ["explorer"] => vec!["testnet", "open", "--node", "1"],
         ["explorer", ref what @ ..] => [&["testnet", "open"], what].concat(),

@@ -79,7 +79,7 @@ fn print_text(report: &Report) -> Result<(), Error> {
     let columns = if io::stdout().is_terminal() { Size::of_stdout().columns } else { usize::MAX };
 
     let mut lines = report.state_lines();
-    lines.extend(table_with_ellipsis(report, Colours::of_stdout(), columns, &wrap::for_stdout("…")));
+    lines.extend(table_within(report, Colours::of_stdout(), columns, &wrap::for_stdout("…")));
     lines.extend(report.call_lines());
     lines.extend(report.warnings().into_values());
     lines.extend(match &report.web {
@@ -234,17 +234,12 @@ const RIGHT: [bool; 7] = [false, true, true, false, true, false, true];
 /// The headings, a line for each node, and the address for Stratum miners. A node with another tip than most nodes is
 /// marked.
 pub fn table(report: &Report, colours: Colours) -> Vec<String> {
-    table_within(report, colours, usize::MAX)
+    table_within(report, colours, usize::MAX, "…")
 }
 
 /// The same for a terminal with this many columns. Less important texts are shortened until the table fits. Numbers are
-/// never cut.
-pub fn table_within(report: &Report, colours: Colours, columns: usize) -> Vec<String> {
-    table_with_ellipsis(report, colours, columns, "…")
-}
-
-/// A terminal without UTF-8 has a wider `ellipsis`.
-fn table_with_ellipsis(report: &Report, colours: Colours, columns: usize, ellipsis: &str) -> Vec<String> {
+/// never cut. A terminal without UTF-8 has a wider `ellipsis`.
+pub fn table_within(report: &Report, colours: Colours, columns: usize, ellipsis: &str) -> Vec<String> {
     let headings = ["node", "peers", "height", "tip", "mempool", "RPC", "pid"].map(str::to_owned);
     let mut rows: Vec<[String; 7]> = std::iter::once(headings).chain(report.nodes.iter().map(cells)).collect();
     let as_shown = |row: &[String; 7]| row.each_ref().map(|cell| cell.replace('…', ellipsis));

@@ -40,7 +40,7 @@ struct PaymentRow {
     height: Option<Height>,
     /// `alice → bob`. `None` for a coinbase.
     parties: Option<String>,
-    /// Without the change. Of a coinbase, only the person's part.
+    /// What the person has paid without the change, or what they have received.
     paid: Amount,
 }
 
@@ -53,7 +53,9 @@ pub(super) async fn read(app: &App, address: &Address, owners: Owners) -> Result
     let is_whole_list = listed.len() < address_list::MAX_LOCKS;
     let own = listed.into_iter().filter(|lock| owners.of(lock) == Some(name)).chain([address.lock]);
     let addresses = own.map(|lock| (lock, Address::new(address.prefix.clone(), lock))).collect();
-    let summary = summarize(&app.context, addresses).await?;
+
+    // This fails while blocks come faster than it can count. The page then shows the one address.
+    let Ok(summary) = summarize(&app.context, addresses).await else { return Ok(None) };
 
     let used: BTreeSet<LockHash> = summary.used.iter().map(|address| address.lock).collect();
     let unconfirmed = newest_unconfirmed(app, used.clone()).await?;
@@ -84,7 +86,8 @@ fn newest_payments(
 ) -> Result<Vec<PaymentRow>, StoreError> {
     let row = |transaction: &Transaction, height: Option<Height>| {
         let own = transaction.outputs.iter().filter(|output| locks.contains(&output.lock)).map(|output| output.value);
-        let paid = if transaction.is_coinbase() { parts::sum(own) } else { owners.paid(transaction) };
+        let is_payer = transaction.inputs.iter().any(|input| locks.contains(&input.witness.policy.hash()));
+        let paid = if is_payer { owners.paid(transaction) } else { parts::sum(own) };
         PaymentRow { txid: transaction.txid(), height, parties: owners.describe(transaction), paid }
     };
 

@@ -14,7 +14,7 @@ fn wrong_commands_lead_to_valid_ones() {
         ("start --block-time=5", "testnet up --spacing=5"),
         ("attack 51", "testnet attack --share 51%"),
         ("attack 0.3 --auto", "testnet attack --share 0.3 --auto"),
-        ("snapshot", "testnet save lesson.tar.gz"),
+        ("snapshot x.tar.gz", "testnet save x.tar.gz"),
         ("explorer", "testnet open --node 1"),
         ("stop 2", "testnet kill 2"),
         ("split", "testnet partition node-1 node-2"),

@@ -116,11 +116,11 @@ fn narrow_terminals_keep_every_number() {
     let all = table(&report, Colours::new(false));
     assert!(all.iter().any(|line| line.chars().count() > 80));
     for (columns, address) in [(80, " 127.0.0.1:40001 "), (76, " 127.0.0.1:40001 "), (67, " :40001 ")] {
-        let table = table_within(&report, Colours::new(false), columns);
+        let table = table_within(&report, Colours::new(false), columns, "…");
         assert!(table.iter().all(|line| line.chars().count() <= columns), "{table:#?}");
         assert!(table[1].contains(address) && table[1].ends_with("  4194303"), "{table:#?}");
     }
-    assert_eq!(table_within(&report, Colours::new(false), 200), all);
+    assert_eq!(table_within(&report, Colours::new(false), 200, "…"), all);
 }
 
 #[test]

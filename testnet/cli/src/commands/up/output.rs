@@ -26,6 +26,7 @@ use tally_process::log::{Log, dropped_lines};
 use tally_process::shell;
 use tally_process::system::is_background_job;
 use tally_process::tally::commands_in;
+use tally_process::wrap;
 use tally_room::ControlRoom;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
 
@@ -285,7 +286,7 @@ impl Output {
         let mut lines = Vec::new();
         if let Some(report) = &self.report {
             lines.extend(report.state_lines().iter().map(|line| self.colours.strong(line)));
-            lines.extend(status::table_within(report, self.colours, size.columns));
+            lines.extend(status::table_within(report, self.colours, size.columns, &wrap::for_stdout("…")));
             let time = clock(self.started.elapsed());
             let text = format!("  running for {time}; Ctrl-C stops all nodes, the chain stays");
             lines.extend([String::new(), self.colours.faint(&text)]);
