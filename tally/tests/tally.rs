@@ -282,5 +282,5 @@ fn an_unknown_command_ends_with_everyday_commands() {
     }
 
     let (_, _, stderr) = tally(directory.path(), &["testnet", "start", "--accounts", "5"]);
-    assert!(!stderr.contains("testnet up --accounts"), "{stderr}");
+    assert!(stderr.ends_with("try `tally testnet up --help`\n"), "{stderr}");
 }

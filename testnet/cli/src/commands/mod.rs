@@ -92,9 +92,13 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
     let arguments = Vec::from_iter(arguments);
     arguments::try_parse(arguments.clone()).map_err(|error| {
         let words: Vec<&str> = arguments.iter().skip(1).filter_map(|word| word.to_str()).collect();
-        let is_accepted = |meant: &Vec<String>| arguments::try_parse::<Args>(meant.iter().map(OsString::from)).is_ok();
-        let meant = guesses::meant(&words).filter(|meant| error.use_stderr() && is_accepted(meant));
-        let Some(meant) = meant else { arguments::exit(&error) };
+        let Some(mut meant) = guesses::meant(&words).filter(|_| error.use_stderr()) else { arguments::exit(&error) };
+
+        // A guess that the parser refuses too leads to the help of its command.
+        if arguments::try_parse::<Args>(meant.iter().map(OsString::from)).is_err() {
+            meant.truncate(2);
+            meant.push("--help".to_owned());
+        }
 
         let meant = Vec::from_iter(meant.iter().map(shell::word)).join(" ");
         Error::bad(arguments::problem(&error)).with_hint(&format!("try `{meant}`"))

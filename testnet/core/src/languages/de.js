@@ -728,7 +728,7 @@ export const de = {
     "stage.chain": "Die Kette",
     "stage.explorer": "Block-Explorer",
     "stage.spacing": "Etwa {seconds|jede Sekunde|alle # Sekunden} ein Block.",
-    "stage.click": "Jeder Punkt ist eine Zahlung. Ein Klick öffnet den Block.",
+    "stage.click": "Goldene Punkte sind Zahlungen. Ein Klick öffnet den Block.",
     "stage.odds": "In der Theorie beträgt Alices Chance {chance}. Sie gibt auf, wenn sie {n|1 Block|# Blöcke} zurückliegt.",
     "stage.above": "über {share}",
     "stage.below": "unter {share}",

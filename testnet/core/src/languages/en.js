@@ -728,7 +728,7 @@ export const en = {
     "stage.chain": "The chain",
     "stage.explorer": "Block explorer",
     "stage.spacing": "A block comes about every {seconds|second|# seconds}.",
-    "stage.click": "Each dot is a payment. Click a block to look inside.",
+    "stage.click": "Gold dots are payments. Click a block to look inside.",
     "stage.odds": "In theory, Alice's chance is {chance}. She gives up when she is {n|1 block|# blocks} behind.",
     "stage.above": "above {share}",
     "stage.below": "below {share}",

@@ -261,7 +261,7 @@ impl Page for AddressPage {
             @if let Some(wallet) = &self.wallet {
                 (wallet.markup())
                 h2 { "Its published address" }
-                p.faint { "The rest of this page is about this one address. Change goes to others." }
+                p.faint { "The rest of this page is about this one address. The wallet keeps its change at other addresses." }
             }
             div.panel {
                 dl {
