@@ -4,7 +4,8 @@
 //! This crate is the inside of a program. Its API may change in any version.
 //!
 //! **Forbids** to know where the network is: sockets, processes, files and clocks. Whoever owns the network feeds the
-//! [`view_model::ViewModel`] with what the nodes tell, gives its events to the page, and carries out the page's controls.
+//! [`view_model::ViewModel`] with what the nodes tell, gives its events to the page, and carries out the page's
+//! controls.
 //!
 //! A module imports only from those above it in this table:
 //!

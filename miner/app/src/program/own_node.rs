@@ -12,8 +12,8 @@ use tally_rpc::client::Auth;
 use crate::error::MinerError;
 use crate::getblocktemplate::{NodeFinder, complete_url};
 
-/// Without `urls`, adds the node in the network's default data directory with its credentials, and returns how to find it
-/// again. If `auth` has credentials already, it adds the node at the network's usual port.
+/// Without `urls`, adds the node in the network's default data directory with its credentials, and returns how to
+/// find it again. If `auth` has credentials already, it adds the node at the network's usual port.
 pub fn complete(network: &str, urls: &mut Vec<String>, auth: &mut Vec<Auth>) -> Result<Option<NodeFinder>, MinerError> {
     let params = read_network(network).map_err(|reason| MinerError::BadNetwork { name: network.to_owned(), reason })?;
     if !urls.is_empty() {

@@ -269,8 +269,7 @@ impl Supervisor {
         for node in self.nodes.iter_mut().filter(|node| matches!(node.phase, Phase::Ready { .. })) {
             let Some(mining) = &node.plan.mining else { continue };
             let state = node.state();
-            let planned = mining.limit * self.speed;
-            node.miner.update(self.should_pause, planned, Instant::now(), || client(&self.layout, &state));
+            node.miner.update(self.should_pause, mining.limit * self.speed, || client(&self.layout, &state));
         }
     }
 

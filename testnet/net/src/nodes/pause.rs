@@ -68,13 +68,7 @@ impl PausableMiner {
     }
 
     /// Takes the next step towards the wanted state. `planned` is its hash rate outside of a pause.
-    pub(super) fn update(
-        &mut self,
-        should_pause: bool,
-        planned: f64,
-        now: Instant,
-        client: impl FnOnce() -> Option<Client>,
-    ) {
+    pub(super) fn update(&mut self, should_pause: bool, planned: f64, client: impl FnOnce() -> Option<Client>) {
         if let Some(request) = self.request.take_if(|request| request.is_finished()) {
             self.state = match request.join().unwrap_or(MinerState::Unknown) {
                 MinerState::Resumed { planned: sent } if sent == planned => MinerState::Working,
@@ -88,7 +82,8 @@ impl PausableMiner {
         }
 
         let is_as_wanted = if should_pause { self.is_paused() } else { self.state == MinerState::Working };
-        let is_check_due = self.checks_left > 0 && self.asked_at.is_none_or(|asked_at| now >= asked_at + CHECK_EVERY);
+        let is_check_due =
+            self.checks_left > 0 && self.asked_at.is_none_or(|asked_at| asked_at.elapsed() >= CHECK_EVERY);
         if (is_as_wanted && !is_check_due) || self.request.is_some() {
             return;
         }
@@ -104,7 +99,7 @@ impl PausableMiner {
 
         let request = move || step(&client, state, planned).unwrap_or(MinerState::Unknown);
         self.request = threads::spawn("pause-miner", request).ok();
-        self.asked_at = Some(now);
+        self.asked_at = Some(Instant::now());
         self.checks_left -= u8::from(is_as_wanted);
     }
 }

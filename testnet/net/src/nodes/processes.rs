@@ -75,7 +75,11 @@ fn stop_over_rpc(layout: &Layout, node: &str, pid: u32) -> bool {
 
 /// Asks a process that we started to end, and kills it if that takes longer than `limit`.
 pub fn end_child(child: &mut Child, limit: Duration) {
-    signal(child.id(), End::Ask);
+    // Once its end was noticed, its process id may be a stranger's.
+    if let Ok(None) = child.try_wait() {
+        signal(child.id(), End::Ask);
+    }
+
     let end = Instant::now() + limit;
     while let Ok(None) = child.try_wait() {
         if Instant::now() >= end {

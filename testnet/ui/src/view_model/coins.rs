@@ -36,8 +36,8 @@ impl ViewModel {
         }
     }
 
-    /// Whether the caller should put off [`ViewModel::drain`], because the coins that the pages show belong to an earlier
-    /// chain than the waiting events.
+    /// Whether the caller should put off [`ViewModel::drain`], because the coins that the pages show belong to an
+    /// earlier chain than the waiting events.
     pub fn waits_for_coins(&self, now_ms: u64) -> bool {
         let shows_coins = self.setup.wallets.iter().any(|wallet| wallet.balance.is_some());
         let is_in_time = |since_ms: u64| now_ms.saturating_sub(since_ms) < MAX_WAIT_MS;

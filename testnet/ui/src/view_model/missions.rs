@@ -331,8 +331,8 @@ impl Missions {
 }
 
 impl ViewModel {
-    /// Checks the missions. [`ViewModel::drain`] does it too, so this is only for networks that run for long between two
-    /// calls of that.
+    /// Checks the missions. [`ViewModel::drain`] does it too, so this is only for networks that run for long between
+    /// two calls of that.
     pub fn check_missions(&mut self, now_ms: u64) {
         // Those who only watch cannot do anything.
         if self.setup.network.watched || self.opened_ms == 0 {

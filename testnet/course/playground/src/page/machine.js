@@ -40,7 +40,8 @@ export const refuse = (key, values = {}) => ({ error: key, error_said: { key, va
  * @typedef {{ at_ms: number, text: string, text_said?: LocalizedMessage }} Action
  * @typedef {{ link: string, actions: Action[] }} Link The present world, and what was done in it.
  * @typedef {Record<string, any>} Settings
- * @typedef {{ error: string, error_said?: LocalizedMessage, hint?: string, hint_said?: LocalizedMessage }} Refusal Every question can be refused.
+ * @typedef {{ error: string, error_said?: LocalizedMessage, hint?: string, hint_said?: LocalizedMessage }} Refusal
+ * Every question can be refused.
  */
 
 /**

@@ -487,6 +487,11 @@ impl Race<'_, '_> {
         self.attacker.check()?;
 
         self.reporter.sync()?;
+
+        // A supervisor that was suspended begins the pause late.
+        if self.pause_lock.is_some() && !self.are_miners_paused {
+            self.are_miners_paused = self.honest.merchants().is_paused()?;
+        }
         self.update_attackers_miner()
     }
 

@@ -1,5 +1,5 @@
-// Missions: tasks for people who try things out. The network says how far each is (view_model/missions.rs). Here is the list
-// of all, and the chosen one, which stays on the stage until it is done.
+// Missions: tasks for people who try things out. The network says how far each is (view_model/missions.rs). Here is
+// the list of all, and the chosen one, which stays on the stage until it is done.
 
 import { byId, setAttribute, setText } from "../common/dom.js";
 import { keep, kept, memory } from "../common/memory.js";
@@ -8,7 +8,8 @@ import { say, told } from "../common/words.js";
 const MEMORY = "missions";
 const BEFORE_LECTURE = "missions-before-lecture";
 
-/** @typedef {{ name: string, done_ms?: number, text: string, text_said: import("../common/words.js").LocalizedMessage }} Mission */
+/** @typedef {import("../common/words.js").LocalizedMessage} LocalizedMessage */
+/** @typedef {{ name: string, done_ms?: number, text: string, text_said: LocalizedMessage }} Mission */
 
 export class Missions {
     /**

@@ -60,9 +60,9 @@ export class Spots {
     }
 
     /**
-     * Takes the best spot beside a node.
+     * Takes the best spot beside a node. Of equally free spots, the one closest to `near` wins.
      * @param {Point} node
-     * @param {{ size: number, hasName?: boolean, near?: Point }} wish Of equally free spots, the one closest to `near` wins.
+     * @param {{ size: number, hasName?: boolean, near?: Point }} wish
      * @returns {Spot}
      */
     take(node, { size, hasName = false, near }) {

@@ -289,6 +289,14 @@ fn she_never_mines_alone_while_up_is_suspended() {
 
     drop(up);
     slow.wait_for_limits(&[1.0]);
+
+    // The next pause begins only after the attack has stopped waiting for it.
+    let up = Suspended::new(slow.net.pid());
+    slow.node_mines(0, 3);
+    lesson.sees("Enter: Bob ships");
+    drop(up);
+    until("she pauses too", || (limit(&attackers_node(&slow.net.layout)) == 0.0).then_some(()));
+
     lesson.signal(End::Ask);
     lesson.last_screen();
 }
