@@ -200,7 +200,8 @@ export class Chain {
         if (!isAlone || !place) return;
 
         if (this.model.crowd) {
-            const middle = this.y(place.lane) + this.size.block / 2;
+            // In any other lane, its caption would be cut off.
+            const middle = HEIGHT / 2;
             this.queue.draw(picture, { x: this.right + this.size.gap, middle, isNarrow: this.width < NARROW });
             return;
         }
@@ -234,8 +235,11 @@ export class Chain {
         this.key = key;
         const most = Math.max(...branches.map((one) => one.work));
         const isTie = branches.filter((one) => one.work === most).length > 1;
-        const x = Math.min(this.right + 30, this.width - (this.width < NARROW ? 200 : LABELS - 10));
         const isNarrow = this.width < NARROW;
+        // A new block appears in the next column before the chain moves, so that column stays free if it can.
+        const x = isNarrow
+            ? Math.min(this.right + 30, this.width - 200)
+            : this.right + this.size.gap + this.size.block + 16;
         const lines =
             branches.length === 0
                 ? isNarrow || this.model.crowd
@@ -245,7 +249,7 @@ export class Chain {
                       const y = this.y(laneOf(picture, branch)) + this.size.block / 2;
                       const hidden = Math.max(0, branch.height - this.highest);
                       const who =
-                          hidden > 0
+                          hidden > 0 && !isNarrow
                               ? `${this.followers(branch)} · ${say("chain.hidden", { n: hidden })}`
                               : this.followers(branch);
                       const ahead = !isTie && branch.work === most ? [say("chain.ahead")] : [];
