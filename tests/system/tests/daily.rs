@@ -54,8 +54,11 @@ fn views_name_the_owners_of_change_and_rewards() {
     user.sees("testnet mine", &[]);
 
     user.sees("show 13", &["carol → bob 1\n", "carol → bob 2\n", "carol → carol 3\n"]);
-    assert_eq!(page("block/13").matches("carol → bob").count(), 2);
-    assert!(page("block/13").contains("carol → carol"));
+    let block = page("block/13");
+    assert_eq!(block.matches(">carol → bob<").count(), 2, "its rows: {block}");
+    for coin in ["carol → bob 1 TALLY", "carol → bob 2 TALLY", "carol → carol 3 TALLY"] {
+        assert!(block.contains(coin), "{coin}: {block}");
+    }
 
     let history = user.json("wallet -w carol history");
     let rewards = history.as_array().unwrap().iter().filter(|entry| entry["reward"] == true);
