@@ -61,7 +61,12 @@ fn scenes_are_in_sight_on_every_screen() {
         page.open_in("de", &format!("scene={name}"));
         let mut is_over = false;
         while !is_over {
-            page.sees_within(LIMIT, &name, || page.browser.count("#go:not([hidden])") == 1);
+            page.sees_within(LIMIT, &name, || {
+                // By chance, the race of an attack can last for many minutes.
+                page.browser
+                    .eval("void document.querySelector(\"#stage:has(.attacked) #paces [value='60']\")?.click()");
+                page.browser.count("#go:not([hidden])") == 1
+            });
             let when = format!("{name}: {}", page.text("#said"));
             everything_is_in_sight(&page.browser, &SIZES, &when);
             is_over = page.browser.count("#again:not([hidden])") == 1;

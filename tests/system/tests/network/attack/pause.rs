@@ -281,6 +281,8 @@ fn she_never_mines_alone_while_up_is_suspended() {
     let slow = SlowNet::up(&["--nodes", "1", "--no-web"]);
     let mut lesson = Lesson::start(slow.dir.path(), "--dir .");
     lesson.sees("Enter: Alice pays");
+    // On a busy disk, `up` may still be writing this.
+    until("the pause is saved", || (slow.net.status()["state"]["mining"]["kind"] == "held_by_attack").then_some(()));
 
     let up = Suspended::new(slow.net.pid());
     lesson.answer("Alice pays");
