@@ -171,4 +171,14 @@ fn history_and_explorer_name_the_payer() {
     for text in [&format!("{}.{:08}", left / TALLY, left % TALLY), "bob → alice", "alice → bob"] {
         assert!(bobs.contains(text), "{text}: {bobs}");
     }
+    assert!(!bobs.contains("at least"), "{bobs}");
+
+    net.control(&["person", "dora"]);
+    let doras = page("/search?q=dora");
+    assert!(doras.contains("at all its addresses") && !doras.contains("at least"), "{doras}");
+
+    // Without the list of his addresses, the page cannot find his change.
+    fs::remove_file(net.layout.dir().join("bob.wallet.addresses")).expect("the list is there");
+    let bobs = page("/search?q=bob");
+    assert!(bobs.contains("at least"), "{bobs}");
 }

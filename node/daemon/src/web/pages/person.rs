@@ -42,6 +42,8 @@ struct PaymentRow {
     parties: Option<String>,
     /// What the person has paid without the change, or what they have received.
     paid: Amount,
+    #[serde(skip)]
+    is_payer: bool,
 }
 
 /// `None` unless this is the published address of a person of the local testnet.
@@ -50,7 +52,9 @@ pub(super) async fn read(app: &App, address: &Address, owners: Owners) -> Result
 
     let list = dir.join(format!("{name}.wallet{}", address_list::ENDING));
     let listed = blocking(move || address_list::read(&list)).await?.unwrap_or_default();
-    let is_whole_list = listed.len() < address_list::MAX_LOCKS;
+
+    // The list may be missing, damaged or cut short.
+    let is_whole_list = listed.contains(&address.lock) && listed.len() < address_list::MAX_LOCKS;
     let own = listed.into_iter().filter(|lock| owners.of(lock) == Some(name)).chain([address.lock]);
     let addresses = own.map(|lock| (lock, Address::new(address.prefix.clone(), lock))).collect();
 
@@ -61,9 +65,12 @@ pub(super) async fn read(app: &App, address: &Address, owners: Owners) -> Result
     let unconfirmed = newest_unconfirmed(app, used.clone()).await?;
     let payments = app.context.read(move |store| newest_payments(store, &unconfirmed, &used, &owners)).await??;
 
+    // A wallet that was never used has no list yet, and no change either.
+    let has_never_paid = payments.len() < PAYMENTS && !payments.iter().any(|row| row.is_payer);
+
     Ok(Some(PersonsWallet {
         balance: summary.balance,
-        whole_balance: summary.is_whole_balance && is_whole_list,
+        whole_balance: summary.is_whole_balance && (is_whole_list || has_never_paid),
         unconfirmed: summary.unconfirmed,
         payments,
     }))
@@ -88,7 +95,7 @@ fn newest_payments(
         let own = transaction.outputs.iter().filter(|output| locks.contains(&output.lock)).map(|output| output.value);
         let is_payer = transaction.inputs.iter().any(|input| locks.contains(&input.witness.policy.hash()));
         let paid = if is_payer { owners.paid(transaction) } else { parts::sum(own) };
-        PaymentRow { txid: transaction.txid(), height, parties: owners.describe(transaction), paid }
+        PaymentRow { txid: transaction.txid(), height, parties: owners.describe(transaction), paid, is_payer }
     };
 
     let mut places = BTreeSet::new();
