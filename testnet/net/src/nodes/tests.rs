@@ -15,18 +15,14 @@ use super::processes::our_processes;
 use super::{MAX_PAUSE, Notice, PAUSE, Supervisor};
 use crate::files::{Layout, logs};
 
-/// Writes `node.json`, then waits. Removes the file when asked to end. It waits for a `cat` that ends with it, because
-/// `read` would miss a signal that comes just before it. If `cat` opened the pipe itself, it would wait forever after an
-/// early signal.
+/// Writes `node.json`, then waits for as long as the tests run. Removes the file when asked to end.
+///
+/// It uses only the shell's own commands, and never forks. A fork has the node's command line for a moment, so the
+/// supervisor would count or adopt it. It waits in a loop, because `read` would miss a signal that comes just before it.
 const GOOD: &str = r#"
-trap 'rm -f "$dir/node.json"; exit 0' TERM
-rm -f "$dir/nothing"
-mkfifo "$dir/nothing"
-exec 3<> "$dir/nothing" 4< "$dir/nothing"
-cat <&4 3>&- &
-echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json.new"
-mv "$dir/node.json.new" "$dir/node.json"
-while :; do wait; done
+trap 'exec rm -f "$dir/node.json"' TERM
+echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json"
+while kill -0 $PPID; do :; done
 "#;
 
 /// The start of every script.
@@ -204,10 +200,6 @@ fn a_node_killed_by_a_control_stays_down() {
         assert!(!supervisor.kill(0), "it is down already");
         let later = supervisor.now() + MAX_PAUSE;
         assert!(supervisor.tick(later).is_empty());
-        // A shell that starts a program is two processes for a moment. The second survives, and would be adopted.
-        while !our_processes(&fixture.layout).is_empty() {
-            std::thread::yield_now();
-        }
         let now = supervisor.now();
         supervisor.restart(0, now);
         assert!(matches!(next(&mut supervisor, Duration::ZERO)[..], [(0, Notice::Ready { .. })]));
@@ -305,7 +297,7 @@ fn a_manually_started_node_is_adopted() {
 
 #[test]
 fn a_node_that_ignores_the_stop_is_killed() {
-    let stubborn = GOOD.replace("exit 0", ":");
+    let stubborn = GOOD.replace("exec rm", ":");
     let fixture = fixture(&stubborn);
     let mut supervisor = fixture.start(1);
     all_ready(&mut supervisor, 1);
