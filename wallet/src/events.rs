@@ -30,6 +30,10 @@ impl EventSink {
     pub(crate) fn emit(&self, event: impl Into<WalletEvent>) {
         (self.0)(event.into());
     }
+
+    pub(crate) fn emit_all(&self, events: Vec<PaymentEvent>) {
+        events.into_iter().for_each(|event| self.emit(event));
+    }
 }
 
 #[derive(Debug)]

@@ -21,13 +21,12 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::events::WalletEvent;
 use crate::files::armour::ArmourError;
-use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, CoinStatus, spends, spends_any};
 use crate::orders::{Answer, Attempt, Command, Fate};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
-use crate::payments::{OnlineWallet, Result, SyncOptions, SyncedState, history};
+use crate::payments::{LockedState, OnlineWallet, Result, SyncOptions, SyncedState, history};
 use crate::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 
 pub use taking::{Deadline, Rival, Stake, Taking};
@@ -128,9 +127,9 @@ impl OnlineWallet {
             }
 
             // A restored wallet learns the payment from the state file. The contract decides whether it is sent.
-            let (lock, mut locked) = self.lock_and_sync(options)?;
-            locked.import(&self.wallet, funding, Answer::Refused)?;
-            locked.store(&mut self.wallet, &lock, &ChangeSet::default())?;
+            let mut locked = self.lock_and_sync(options)?;
+            locked.import(funding, self.wallet.terms_of(funding), Answer::Refused)?;
+            locked.store(&mut self.wallet, &ChangeSet::default())?;
             *synced = self.sync(options)?;
         }
 
@@ -150,12 +149,11 @@ impl OnlineWallet {
         })
     }
 
-    /// Signs a payment of `amount` into a contract and sends nothing. The caller keeps the lock until the payment is sent, so that no other
-    /// payment takes the same coins.
+    /// Signs a payment of `amount` into a contract and sends nothing.
     ///
     /// The payment always spends the largest coin. So if copies of a state file pay at the same moment on two machines, both spend this coin (a double
     /// spend), and only one of the payments can ever be confirmed. For this, the sync must be older than the look that found the contract unpaid.
-    pub fn fund(&mut self, synced: &SyncedState, to: LockHash, amount: Amount) -> Result<Transaction> {
+    pub fn fund(&mut self, synced: &LockedState, to: LockHash, amount: Amount) -> Result<Transaction> {
         let snapshot = &synced.snapshot;
         let mut coins = self.wallet.spendable(snapshot);
         coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
@@ -179,25 +177,19 @@ impl OnlineWallet {
     }
 
     /// Sends the funding of a swap or channel. `contract` is the command that continues it.
-    pub fn send_funding(
-        &mut self,
-        lock: &FileLock,
-        funding: &Transaction,
-        contract: String,
-        options: SyncOptions<'_>,
-    ) -> Result<()> {
-        let mut synced = self.wallet.sync_locked(lock, &mut self.nodes, options)?;
+    pub fn send_funding(&mut self, synced: &mut LockedState, funding: &Transaction, contract: String) -> Result<()> {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
         let outgoing = synced.prepare_finished(self, command, funding)?;
-        synced.send_out(self, lock, outgoing)
+        synced.send_out(self, outgoing)
     }
 
     /// Remembers a contract in the wallet: the balance then shows its coins, and they can be reached without the state file.
-    pub fn remember(&mut self, lock: &FileLock, name: &str, policy: &SpendingPolicy) -> Result<()> {
+    pub fn remember(&mut self, name: &str, policy: &SpendingPolicy) -> Result<()> {
         let named = NamedPolicy { policy: policy.clone(), names: KeyNames::default() };
-        self.wallet.remember_policy(lock, name, &named)
+        let lock = self.wallet.lock()?;
+        self.wallet.remember_policy(&lock, name, &named)
     }
 
     /// Whether the wallet remembers a contract. One that was restored from its words does not.
@@ -208,10 +200,8 @@ impl OnlineWallet {
     /// The wallet shows a contract's coins as long as they are there, also one that was restored from its words. Nothing depends on it, and the next look
     /// tries again.
     pub fn keep_listed(&mut self, name: &str, policy: &SpendingPolicy) {
-        if !self.remembers(policy)
-            && let Ok(lock) = self.wallet.lock()
-        {
-            let _ = self.remember(&lock, name, policy);
+        if !self.remembers(policy) {
+            let _ = self.remember(name, policy);
         }
     }
 

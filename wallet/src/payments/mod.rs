@@ -1,10 +1,10 @@
-//! An open wallet, and what it does. Three types own its state:
+//! An open wallet, and what it does. Four types own its state:
 //!
 //! - [`Wallet`] owns the wallet file and the keys. It gives out addresses and signs, and needs no sync for that.
 //! - `ChainData`, a field of the wallet, owns what one sync remembers about the chain for the next: the ledger, its
 //!   cache on disk, and the highest tip seen.
-//! - [`SyncedState`] is what a sync returns: the coins, the orders, and where their transactions are. Only this type
-//!   reviews orders, and stores and broadcasts their transactions.
+//! - [`SyncedState`] is what a sync returns: the coins, the orders, and where their transactions are.
+//! - [`LockedState`] is that together with the wallet's lock. Only this type stores an order or broadcasts an attempt.
 //!
 //! An [`OnlineWallet`] is a wallet together with the nodes that it asks. [`plan`] and [`selection`] come from
 //! `tally-wallet-core`.
@@ -19,7 +19,7 @@
 //! | `wallet` | [`Wallet`] |
 //! | `lookup` | asks a node about transactions that the ledger lacks, such as double spends |
 //! | `notes` | moves labels and frozen coins to a replacement |
-//! | `synced_state` | [`SyncedState`] |
+//! | `synced_state` | [`SyncedState`] and [`LockedState`] |
 //! | [`history`] | the entries of the history, with their labels and recipients |
 //! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
 //! | `coins` | the coins that a payment may spend |
@@ -51,6 +51,6 @@ pub use error::{NextStep, Result, WaitingError, WalletError};
 pub use lists::{few, list_txids};
 pub use notes::note_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
-pub use synced_state::{Outgoing, StoredAttempt, SyncedState};
+pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders};
 pub use tally_wallet_core::{plan, selection};
 pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy};

@@ -8,7 +8,7 @@ use super::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmoun
 use super::pricing::{Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above};
 use super::selection::SelectionError;
 use super::unconfirmed::WaitingPayment;
-use super::{OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
+use super::{LockedState, OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, spends};
 use crate::orders::{Answer, Order, OrderId};
@@ -45,9 +45,9 @@ pub struct PlannedBump {
 impl Replaceable {
     /// Fails if the payment is confirmed or gone, or if its coins are somebody else's. A payment that another copy of
     /// the wallet has made gets an order, in memory.
-    pub fn find(online: &mut OnlineWallet, synced: &mut SyncedState, txid: Txid) -> Result<Replaceable> {
+    pub fn find(online: &mut OnlineWallet, synced: &mut LockedState, txid: Txid) -> Result<Replaceable> {
         let payment = WaitingPayment::find(online, synced, txid)?;
-        let id = synced.import(&online.wallet, &payment.transaction, Answer::Accepted)?;
+        let id = synced.import(&payment.transaction, online.wallet.terms_of(&payment.transaction), Answer::Accepted)?;
         let order = synced.book().order(id)?;
 
         let (spent, spendable) = find_coins(online, synced, &payment, order)?;

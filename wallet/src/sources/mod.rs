@@ -148,7 +148,7 @@ impl Nodes {
         }
     }
 
-    /// Hands a transaction to a node. If the chain has it already, that is a success. The wallet's own payments leave through `SyncedState::broadcast`.
+    /// Hands a transaction to a node. If the chain has it already, that is a success. The wallet's own payments leave through `LockedState::broadcast`.
     pub fn submit(&mut self, transaction: &Transaction) -> Result<(), NodesError> {
         self.submit_with(transaction, &[])
     }

@@ -91,13 +91,12 @@ fn entry(txid: Txid, absent: &EndedPayment, is_unsent: bool) -> Entry {
 }
 
 /// What the history remembers of the orders that the book is about to forget.
-pub fn notes_of_ended(wallet: &Wallet, synced: &SyncedState) -> ChangeSet {
-    let review = synced.review();
+pub fn notes_of_ended(wallet: &Wallet, synced: &SyncedState, review: &Review<'_>) -> ChangeSet {
     let mut changes = ChangeSet::default();
 
     let attempts = review.ended_orders().into_iter().flat_map(Order::attempts);
     for attempt in attempts.filter(|attempt| attempt.was_accepted()) {
-        changes.ended.insert(attempt.txid, as_ended(wallet, synced, &review, attempt));
+        changes.ended.insert(attempt.txid, as_ended(wallet, synced, review, attempt));
         for lock in payees_of(wallet, synced, &attempt.txid).into_keys() {
             changes.merge(ChangeSet::paid(lock, attempt.time));
         }

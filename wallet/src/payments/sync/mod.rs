@@ -3,23 +3,26 @@
 //!
 //! | file | what |
 //! |---|---|
-//! | `orders` | sends again what the node lacks, and stores what has changed |
+//! | `update` | works out the new book, what to send again and what to report |
 //! | `news` | the events about the orders |
 //! | `incoming` | notices when a payment from others is lost or replaced |
 
 mod incoming;
 mod news;
-mod orders;
+mod update;
+
+use std::time::Duration;
 
 use tally_primitives::units::{Amount, Height};
 
 use self::incoming::{follow_incoming, report_incoming};
-use self::news::report_unanswered;
-use self::orders::follow_orders;
-use super::{OnlineWallet, Result, SyncedState, Wallet, history};
+use self::news::unanswered_in;
+use self::update::OrderUpdate;
+use super::synced_state::{Refusals, observe};
+use super::{LockedState, OnlineWallet, Result, SyncedState, Wallet, history};
 use crate::events::SourceEvent;
-use crate::files::replace::FileLock;
-use crate::ledger::Snapshot;
+use crate::files::wallet_file::FileError;
+use crate::ledger::{ChangeSet, Snapshot};
 use crate::orders::{BlindSpot, Terms};
 use crate::sources::{Nodes, Scope};
 
@@ -27,6 +30,10 @@ pub use incoming::report_stored_news;
 
 /// A node may be this many blocks behind another one without an event: the newest are still on their way.
 const USUAL_LAG: u32 = 3;
+
+/// How long a sync waits for another process, if it has something to store. That process may be waiting for its
+/// owner's consent.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug)]
 pub struct SyncOptions<'a> {
@@ -55,10 +62,6 @@ impl SyncOptions<'_> {
             plain_send: None,
         }
     }
-
-    fn may_resend(self) -> bool {
-        self.orders == OrderHandling::Resend
-    }
 }
 
 /// What a sync does about the orders. Each includes the one before.
@@ -77,32 +80,33 @@ impl OnlineWallet {
         self.wallet.sync(&mut self.nodes, options)
     }
 
-    /// Locks the wallet, then syncs. A payment keeps the lock until a node has accepted it: otherwise two processes
-    /// could select the same coins, and the payment with the higher fee would replace the other.
-    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<(FileLock, SyncedState)> {
-        let lock = self.wallet.lock()?;
-        let synced = self.wallet.sync_locked(&lock, &mut self.nodes, options)?;
-        Ok((lock, synced))
+    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<LockedState> {
+        self.wallet.lock_and_sync(&mut self.nodes, options)
     }
 }
 
 impl Wallet {
     /// Asks a node what has happened to the wallet, and remembers what is useful the next time.
     pub fn sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
-        let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
+        let synced = catch_up(self, nodes, options).inspect_err(|_| self.report_unanswered())?;
 
         self.file.remember(&synced.snapshot.changes);
         self.save_cache(&synced.snapshot);
         Ok(synced)
     }
 
-    /// [`Wallet::sync`] for a caller that holds the lock. It fails if the wallet file cannot be written.
-    pub fn sync_locked(&mut self, lock: &FileLock, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
-        let synced = catch_up(self, nodes, options).inspect_err(|_| report_unanswered(self))?;
+    /// Locks the wallet, then syncs. It fails if the wallet file cannot be written.
+    pub fn lock_and_sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<LockedState> {
+        let lock = self.lock()?;
+        let synced = catch_up(self, nodes, options).inspect_err(|_| self.report_unanswered())?;
 
-        self.file.update_locked(lock, &synced.snapshot.changes)?;
+        self.file.update_locked(&lock, &synced.snapshot.changes)?;
         self.save_cache(&synced.snapshot);
-        Ok(synced)
+        Ok(LockedState::new(synced, Some(lock)))
+    }
+
+    fn report_unanswered(&self) {
+        self.events.emit_all(unanswered_in(&self.file.state().book, |_| true));
     }
 }
 
@@ -112,38 +116,92 @@ fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) ->
         wallet.chain.cache.learn(*txid, &stored.transaction);
     }
 
-    // 1. Scan the chain for the wallet's transactions and coins.
+    // 1. Fetch the wallet's transactions and coins, and find out where those of the orders are.
     let snapshot = scan_and_report_lag(wallet, nodes, options.excerpt_for)?;
+    let mut synced = observe(wallet, nodes, snapshot)?;
 
-    // 2. Follow the orders. Those that the node lacks keep their coins.
-    let mut synced = follow_orders(wallet, nodes, snapshot, options)?;
+    if options.orders != OrderHandling::Observe {
+        // 2. Work out the new book, what to send again and what to report.
+        let update = OrderUpdate::plan(wallet, &synced, &Refusals::new(), options)?;
+
+        // 3. Commit that under the wallet's lock.
+        if update.has_work(&wallet.file.state().book, wallet.ledger()) {
+            synced = commit(wallet, nodes, synced, update, options)?;
+        }
+    }
+
+    complete_snapshot(wallet, nodes, &mut synced, options);
+    Ok(synced)
+}
+
+fn commit(
+    wallet: &mut Wallet,
+    nodes: &mut Nodes,
+    synced: SyncedState,
+    mut update: OrderUpdate,
+    options: SyncOptions<'_>,
+) -> Result<SyncedState> {
+    let mut locked = match wallet.file.lock_within(if options.is_background { Duration::ZERO } else { PATIENCE }) {
+        // That process may be sending or cancelling the very payment that seems unsent.
+        Err(FileError::Locked { .. }) => {
+            wallet.report_unanswered();
+            return Ok(synced);
+        }
+        lock => LockedState::new(synced, lock.ok()),
+    };
+
+    // Another process can outdate the update, and so do the node's answers.
+    let before_lock = wallet.file.state().book.clone();
+    if wallet.file.refresh().is_ok() && wallet.file.state().book != before_lock {
+        locked.rescan(wallet, nodes)?;
+        update = OrderUpdate::plan(wallet, &locked, &Refusals::new(), options)?;
+    }
+    if !update.to_resend.is_empty() {
+        let refusals = locked.resend(wallet, nodes, &update.to_resend)?;
+        update = OrderUpdate::plan(wallet, &locked, &refusals, options)?;
+    }
+
+    if let Some(book) = update.book_before_events {
+        locked.replace_book(book);
+        // With a full disk, the owner needs the events all the more. Advice names the order, so it is safe.
+        let _ = locked.store(wallet, &ChangeSet::default());
+    }
+    wallet.events.emit_all(update.events);
+
+    locked.replace_book(update.book);
+    if locked.store(wallet, &update.notes).is_err() {
+        wallet.file.remember(&update.notes);
+    }
+    Ok(locked.unlock())
+}
+
+/// The part of a sync that changes no order.
+fn complete_snapshot(wallet: &mut Wallet, nodes: &mut Nodes, synced: &mut SyncedState, options: SyncOptions<'_>) {
+    // The payments that the node lacks keep their coins.
     synced.snapshot.promised = synced.review().reserved();
 
-    // 3. Follow the payments from others.
-    let changes = follow_incoming(wallet, &synced, nodes);
+    let changes = follow_incoming(wallet, synced, nodes);
     let snapshot = &mut synced.snapshot;
     snapshot.changes.merge(changes);
     wallet.chain.used_in_mempool = snapshot.waiting.iter().flat_map(|record| record.paths.iter().copied()).collect();
 
-    // 4. Look for the change of payment channels, once for each tip.
+    // Look for the change of payment channels, once for each tip.
     if wallet.chain.channels_checked_at != Some(snapshot.tip) {
         snapshot.rests = wallet.find_channel_change(nodes, &mut snapshot.changes);
         wallet.chain.channels_checked_at = Some(snapshot.tip);
     }
 
-    // 5. List the history, if the command needs it.
     if options.scope == Scope::History {
-        synced.snapshot.history = history::list_entries(wallet, &synced, nodes);
+        synced.snapshot.history = history::list_entries(wallet, synced, nodes);
     }
 
-    // 6. Report nodes that disagree, and the news of step 3. Light mode has compared its peers already.
+    // Light mode has compared its peers already.
     if let Nodes::Rpc(nodes) = nodes {
         nodes.compare(synced.snapshot.height, synced.snapshot.tip);
     }
     if !options.is_background {
         report_incoming(wallet, &mut synced.snapshot.changes);
     }
-    Ok(synced)
 }
 
 /// A wait syncs many times, and reports a node that stays behind only once.

@@ -1,63 +1,62 @@
 //! What the owner learns about orders: an event when an attempt arrives or disappears.
 
-use std::collections::BTreeMap;
-
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::units::Amount;
 use tally_rpc::error::FORBIDDEN;
 
 use crate::events::{Absence, Difference, Loss, Obstacle, Outcome, PaymentEvent};
+use crate::keys::Account;
 use crate::ledger::{ChangeSet, saturating_sum};
-use crate::orders::{Attempt, Fate, Order, Review, Status, StatusChange};
+use crate::orders::{Attempt, Book, Fate, Order, Review, Status, StatusChange, View};
 use crate::payments::history::{Payees, payees_of};
 use crate::payments::notes::inherit_notes;
+use crate::payments::synced_state::Refusals;
 use crate::payments::{SyncedState, Wallet};
 use crate::sources::NodesError;
 
-/// Why nodes have not accepted transactions that the wallet sent again.
-pub(super) type Refusals = BTreeMap<Txid, NodesError>;
-
-/// Emits an event for each status change. Labels and frozen coins move to the attempt that has arrived.
-pub(super) fn report_status_changes(
+pub(super) fn describe_changes(
     wallet: &Wallet,
     synced: &SyncedState,
-    status_changes: &[StatusChange],
+    changes: &[StatusChange],
     refusals: &Refusals,
     is_for_contract: bool,
-) -> ChangeSet {
+) -> Vec<PaymentEvent> {
     let review = synced.review();
-    let mut changes = ChangeSet::default();
-
-    for change in status_changes {
+    let describe = |change: &StatusChange| {
         let txid = change.txid();
-        let Some(order) = synced.book().order_with(&txid) else { continue };
-        let Some(attempt) = order.attempt(&txid) else { continue };
+        let order = synced.book().order_with(&txid)?;
+        let attempt = order.attempt(&txid)?;
 
-        let event = match change {
-            StatusChange::Arrived(_) => arrival_event(wallet, synced, order, attempt),
+        match change {
+            StatusChange::Arrived(_) => arrival_event(synced.view(), order, attempt, payees_of(wallet, synced, &txid)),
             // The contract's command decides whether to send it.
             StatusChange::Unsent(_) if is_for_contract && !refusals.contains_key(&txid) => None,
-            StatusChange::Unsent(_) => Some(unsent_event(wallet, synced, order, txid, refusals)),
+            StatusChange::Unsent(_) => Some(unsent_event(&wallet.account, synced.book(), order, txid, refusals)),
             StatusChange::Gone(_) => {
-                let is_gone = |other: &&Attempt| status_changes.contains(&StatusChange::Gone(other.txid));
+                let is_gone = |other: &&Attempt| changes.contains(&StatusChange::Gone(other.txid));
                 let newest = order.payments().rfind(is_gone).map_or(txid, |newest| newest.txid);
                 let outcome = outcome_of_loss(wallet, synced, &review, order, attempt, newest);
                 Some(PaymentEvent::Gone { txid, cause: cause_of_loss(&review, attempt), outcome })
             }
-        };
-        if let Some(event) = event {
-            wallet.events.emit(event);
         }
-
-        let there = order.attempts().iter().rfind(|attempt| synced.view().has(&attempt.txid));
-        if let Some(there) = there.filter(|_| !matches!(change, StatusChange::Unsent(_))) {
-            changes.merge(inherit_notes(wallet, synced.book(), order, there.txid));
-        }
-    }
-    changes
+    };
+    changes.iter().filter_map(describe).collect()
 }
 
-fn arrival_event(wallet: &Wallet, synced: &SyncedState, order: &Order, attempt: &Attempt) -> Option<PaymentEvent> {
+/// Labels and frozen coins move to the attempt that has arrived.
+pub(super) fn moved_notes(wallet: &Wallet, synced: &SyncedState, changes: &[StatusChange]) -> ChangeSet {
+    let mut notes = ChangeSet::default();
+    for change in changes.iter().filter(|change| !matches!(change, StatusChange::Unsent(_))) {
+        if let Some(order) = synced.book().order_with(&change.txid())
+            && let Some(there) = order.attempts().iter().rfind(|attempt| synced.view().has(&attempt.txid))
+        {
+            notes.merge(inherit_notes(wallet, synced.book(), order, there.txid));
+        }
+    }
+    notes
+}
+
+fn arrival_event(view: &View, order: &Order, attempt: &Attempt, payees: Payees) -> Option<PaymentEvent> {
     let mut others = order.attempts().iter().filter(|other| other.txid != attempt.txid);
     let replaces_another = others.any(|other| other.is_expected() && other.was_accepted());
     if attempt.was_accepted() && replaces_another {
@@ -66,7 +65,7 @@ fn arrival_event(wallet: &Wallet, synced: &SyncedState, order: &Order, attempt: 
     }
 
     let is_cancelled = attempt.is_withdrawn && order.attempts().last().is_some_and(|last| last.is_cancellation);
-    let is_confirmed = synced.view().is_confirmed(&attempt.txid);
+    let is_confirmed = view.is_confirmed(&attempt.txid);
     let was_refused = !attempt.was_accepted() && !attempt.is_unanswered();
     let after = if is_cancelled && is_confirmed {
         Absence::FailedCancellation
@@ -80,8 +79,7 @@ fn arrival_event(wallet: &Wallet, synced: &SyncedState, order: &Order, attempt: 
         Absence::UnansweredPayment
     };
 
-    let amount = saturating_sum(payees_of(wallet, synced, &attempt.txid).into_values());
-    Some(PaymentEvent::Arrived { txid: attempt.txid, amount, after })
+    Some(PaymentEvent::Arrived { txid: attempt.txid, amount: saturating_sum(payees.into_values()), after })
 }
 
 /// Only the outcome for the `newest` payment that is gone has advice.
@@ -117,8 +115,8 @@ fn outcome_of_loss(
     }
 }
 
-fn unsent_event(wallet: &Wallet, synced: &SyncedState, order: &Order, txid: Txid, refusals: &Refusals) -> PaymentEvent {
-    let refused_parent = synced.book().graph().inputs(&txid).map(|coin| coin.txid).find(|id| refusals.contains_key(id));
+fn unsent_event(account: &Account, book: &Book, order: &Order, txid: Txid, refusals: &Refusals) -> PaymentEvent {
+    let refused_parent = book.graph().inputs(&txid).map(|coin| coin.txid).find(|id| refusals.contains_key(id));
 
     let obstacle = match (refusals.get(&txid), refused_parent) {
         (None, _) => match order.contract() {
@@ -128,22 +126,15 @@ fn unsent_event(wallet: &Wallet, synced: &SyncedState, order: &Order, txid: Txid
         (Some(error), _) if error.is_unreachable() => return PaymentEvent::Unanswered { txid },
         (Some(_), Some(parent)) => Obstacle::RefusedParent(parent),
         (Some(NodesError::Refused { source, .. }), None) if source.code == FORBIDDEN => Obstacle::ReadOnlyUser,
-        (Some(_), None) => Obstacle::Refused { can_sign: wallet.account.can_sign() },
+        (Some(_), None) => Obstacle::Refused { can_sign: account.can_sign() },
     };
     PaymentEvent::Unsent { txid, obstacle }
 }
 
-/// Nobody can say now what became of these attempts.
-pub(super) fn report_unanswered(wallet: &Wallet) {
-    report_unanswered_among(wallet, |_| true);
-}
-
-pub(super) fn report_unanswered_among(wallet: &Wallet, is_meant: impl Fn(&Txid) -> bool) {
-    for attempt in wallet.file.state().book.attempts() {
-        if attempt.is_unanswered() && !attempt.is_withdrawn && is_meant(&attempt.txid) {
-            wallet.events.emit(PaymentEvent::Unanswered { txid: attempt.txid });
-        }
-    }
+/// The events for a sync that cannot say what became of these attempts.
+pub(super) fn unanswered_in(book: &Book, is_meant: impl Fn(&Txid) -> bool) -> Vec<PaymentEvent> {
+    let unanswered = book.attempts().filter(|attempt| attempt.is_unanswered() && !attempt.is_withdrawn);
+    unanswered.map(|attempt| attempt.txid).filter(is_meant).map(|txid| PaymentEvent::Unanswered { txid }).collect()
 }
 
 fn cause_of_loss(review: &Review<'_>, attempt: &Attempt) -> Loss {

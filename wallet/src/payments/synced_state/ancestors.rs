@@ -4,21 +4,53 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Height;
 
 use super::SyncedState;
-use crate::ledger::OwnedCoin;
-use crate::orders::{Event, Place, Stored};
+use crate::ledger::{Ledger, OwnedCoin};
+use crate::orders::{Book, Event, OrderId, Place, Stored, View};
+use crate::payments::Result;
 use crate::payments::lookup::{MAX_READ, fetch};
-use crate::payments::{Result, Wallet};
 use crate::sources::{Nodes, NodesError};
 
 /// An attempt adds ancestors of about this many bytes to the wallet file. If a conflict lies beyond them, only `abandon` ends the order.
 const MAX_BYTES: usize = 100_000;
 
+#[derive(Default)]
+pub(super) struct Ancestors {
+    transactions: Vec<Stored>,
+    places: BTreeMap<Txid, Place>,
+}
+
+impl Ancestors {
+    pub fn add_to(self, book: &mut Book, view: &mut View) -> Result<()> {
+        view.places.extend(self.places);
+        book.handle(view, Event::Fetched(self.transactions))?;
+        Ok(())
+    }
+}
+
 impl SyncedState {
-    /// Adds the ancestors that are not final to the book: first the wallet's own, then the nearest of the others. Light mode knows only its own.
-    pub fn learn_ancestors(&mut self, wallet: &Wallet, nodes: &mut Nodes, coins: &[OwnedCoin]) -> Result<()> {
+    /// Chooses among `coins` some that make a new transaction conflict with the payments of an order.
+    pub fn find_conflicting_coins(
+        &self,
+        ledger: &Ledger,
+        nodes: &mut Nodes,
+        order: OrderId,
+        coins: &[OwnedCoin],
+    ) -> Result<Vec<OutPoint>> {
+        let mut book = self.book.clone();
+        let mut view = self.view.clone();
+        self.fetch_ancestors(ledger, nodes, coins)?.add_to(&mut book, &mut view)?;
+
+        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
+        book.review(&view).coins_that_exclude(book.order(order)?, &coins).map_err(|error| self.with_reference(error))
+    }
+
+    /// The ancestors that are not final, and that the book lacks: first the wallet's own, then the nearest of the others.
+    /// Light mode knows only its own.
+    pub(super) fn fetch_ancestors(&self, ledger: &Ledger, nodes: &mut Nodes, coins: &[OwnedCoin]) -> Result<Ancestors> {
         let tip = self.snapshot.height;
         let records = self.snapshot.waiting.iter().map(|record| (record.txid, record.height));
         let mut own: BTreeMap<Txid, Option<Height>> =
@@ -27,7 +59,7 @@ impl SyncedState {
         let mut open: VecDeque<Txid> =
             coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect();
         let mut seen = BTreeSet::new();
-        let mut ancestors: Vec<Stored> = Vec::new();
+        let mut ancestors = Ancestors::default();
         let mut rewards = BTreeMap::new();
         let mut bytes = 0;
         let is_final = |height: &Option<Height>| Place::at(*height, tip) == Place::Final;
@@ -49,20 +81,19 @@ impl SyncedState {
                 continue;
             }
             let parents = transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
-            own.extend(wallet.chain.ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
+            own.extend(ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
             for parent in transaction.inputs.iter().map(|input| input.outpoint.txid) {
                 if own.contains_key(&parent) { open.push_front(parent) } else { open.push_back(parent) }
             }
             bytes += transaction.encoded_size();
-            self.view.places.insert(txid, Place::at(height, tip));
-            ancestors.push(transaction.into());
+            ancestors.places.insert(txid, Place::at(height, tip));
+            ancestors.transactions.push(transaction.into());
         }
 
-        for Stored { transaction, reward } in &mut ancestors {
+        for Stored { transaction, reward } in &mut ancestors.transactions {
             *reward = transaction.inputs.iter().filter_map(|input| rewards.get(&input.outpoint.txid)).max().copied();
         }
-        self.handle(Event::Fetched(ancestors))?;
-        Ok(())
+        Ok(ancestors)
     }
 }
 

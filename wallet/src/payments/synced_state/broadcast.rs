@@ -4,20 +4,19 @@
 //! A new attempt takes three steps: the wallet file gets it, a node gets it, and the file gets the answer.
 //!
 //! The answer may never come: the connection breaks, or the program is killed. So an ordinary sync sends again what
-//! the node lacks (`sync/orders.rs`).
+//! the node lacks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
-use super::SyncedState;
+use super::LockedState;
 use super::substitutes::earlier_payments;
 use crate::events::FileEvent;
 use crate::files::failpoint;
-use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, OwnedCoin};
 use crate::orders::{
     Answer, Circumstances, Command, Effect, Event, OrderId, Place, SendRequest, Sending, Signed, Stored, Terms,
@@ -29,7 +28,10 @@ use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
-/// An attempt that its order has accepted, but that is only in memory. [`SyncedState::store_attempt`] is its next step.
+/// Why nodes have not accepted transactions that the wallet sent again.
+pub type Refusals = BTreeMap<Txid, NodesError>;
+
+/// An attempt that its order has accepted, but that is only in memory. [`LockedState::store_attempt`] is its next step.
 #[derive(Debug)]
 pub struct Outgoing {
     pub order: OrderId,
@@ -39,7 +41,7 @@ pub struct Outgoing {
     pub notes: ChangeSet,
 }
 
-/// An attempt that the wallet file has. Only such an attempt can be [broadcast](SyncedState::broadcast).
+/// An attempt that the wallet file has. Only such an attempt can be [broadcast](LockedState::broadcast).
 #[derive(Debug)]
 #[must_use]
 pub struct StoredAttempt {
@@ -54,7 +56,7 @@ impl StoredAttempt {
     }
 }
 
-impl SyncedState {
+impl LockedState {
     /// Adds an attempt to the book in memory. `spent` has the coins of its inputs, as far as they are known.
     pub fn prepare(
         &mut self,
@@ -68,7 +70,7 @@ impl SyncedState {
         let txid = transaction.txid();
         let mut notes = wallet.given_out_by(transaction);
 
-        self.learn_ancestors(wallet, nodes, spent)?;
+        self.fetch_ancestors(wallet.ledger(), nodes, spent)?.add_to(&mut self.synced.book, &mut self.synced.view)?;
         signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
 
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
@@ -77,7 +79,7 @@ impl SyncedState {
             circumstances.earlier_payments = earlier_payments(wallet, nodes, &self.snapshot, terms);
         }
 
-        let added = self.book.add_attempt(&self.view, signed, &circumstances);
+        let added = self.synced.book.add_attempt(&self.synced.view, signed, &circumstances);
         let effects = added.map_err(|error| self.with_reference(error))?;
         let order = self.book.order_with(&txid).expect("the book has accepted the attempt");
         notes.merge(inherit_notes(wallet, &self.book, order, txid));
@@ -98,10 +100,10 @@ impl SyncedState {
         self.prepare(online, &spent, signed, Circumstances::default())
     }
 
-    /// Writes an attempt to the wallet file. The caller has held the lock since its last sync.
-    pub fn store_attempt(&mut self, wallet: &mut Wallet, lock: &FileLock, outgoing: Outgoing) -> Result<StoredAttempt> {
+    /// Writes an attempt to the wallet file.
+    pub fn store_attempt(&mut self, wallet: &mut Wallet, outgoing: Outgoing) -> Result<StoredAttempt> {
         failpoint::hit("payment.decided");
-        self.store(wallet, lock, &outgoing.notes).map_err(WalletError::NotWritten)?;
+        self.store(wallet, &outgoing.notes).map_err(WalletError::NotWritten)?;
 
         let sending = outgoing.effects.into_iter().find_map(|effect| match effect {
             Effect::Send(sending) => Some(sending),
@@ -111,17 +113,17 @@ impl SyncedState {
     }
 
     /// Gives a stored attempt to a node, and stores the answer.
-    pub fn broadcast(&mut self, online: &mut OnlineWallet, lock: &FileLock, attempt: StoredAttempt) -> Result<()> {
+    pub fn broadcast(&mut self, online: &mut OnlineWallet, attempt: StoredAttempt) -> Result<()> {
         let Some(sending) = attempt.sending else { return Ok(()) };
 
         let sent = self.send_stored(online, sending.txid);
-        self.record_answer(&mut online.wallet, lock, sending, sent)
+        self.record_answer(&mut online.wallet, sending, sent)
     }
 
     /// Stores an attempt, then broadcasts it.
-    pub fn send_out(&mut self, online: &mut OnlineWallet, lock: &FileLock, outgoing: Outgoing) -> Result<()> {
-        let stored = self.store_attempt(&mut online.wallet, lock, outgoing)?;
-        self.broadcast(online, lock, stored)
+    pub fn send_out(&mut self, online: &mut OnlineWallet, outgoing: Outgoing) -> Result<()> {
+        let stored = self.store_attempt(&mut online.wallet, outgoing)?;
+        self.broadcast(online, stored)
     }
 
     /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a
@@ -129,7 +131,6 @@ impl SyncedState {
     pub fn send_transfers(
         &mut self,
         online: &mut OnlineWallet,
-        lock: &FileLock,
         mut transfers: &[(Payment, Transaction)],
         on_accepted: &mut dyn FnMut(),
     ) -> Result<()> {
@@ -138,13 +139,13 @@ impl SyncedState {
             let count = self.book.count_independent(&self.view, transactions).max(1);
 
             if count > 1 {
-                let effects = self.store_batch(online, lock, &transfers[..count])?;
-                self.send_batch(online, lock, effects, on_accepted)?;
+                let effects = self.store_batch(online, &transfers[..count])?;
+                self.send_batch(online, effects, on_accepted)?;
             } else {
                 let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
                 let signed = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
                 let outgoing = self.prepare(online, &payment.spent, signed, Circumstances::default())?;
-                self.send_out(online, lock, outgoing)?;
+                self.send_out(online, outgoing)?;
                 on_accepted();
             }
             transfers = &transfers[count..];
@@ -153,15 +154,10 @@ impl SyncedState {
     }
 
     /// Writes the wallet file once for all transfers. After a crash, the next command sends those that the node lacks.
-    fn store_batch(
-        &mut self,
-        online: &mut OnlineWallet,
-        lock: &FileLock,
-        transfers: &[(Payment, Transaction)],
-    ) -> Result<Vec<Effect>> {
+    fn store_batch(&mut self, online: &mut OnlineWallet, transfers: &[(Payment, Transaction)]) -> Result<Vec<Effect>> {
         let OnlineWallet { wallet, nodes } = online;
         let spent: Vec<OwnedCoin> = transfers.iter().flat_map(|(payment, _)| &payment.spent).cloned().collect();
-        self.learn_ancestors(wallet, nodes, &spent)?;
+        self.fetch_ancestors(wallet.ledger(), nodes, &spent)?.add_to(&mut self.synced.book, &mut self.synced.view)?;
 
         let mut notes = ChangeSet::default();
         let mut transactions = Vec::new();
@@ -174,14 +170,13 @@ impl SyncedState {
         let batch = Transfers { transactions, time: UnixTime::now(), tip: self.snapshot.height };
         let effects = self.handle(Event::BatchSigned(batch))?;
         failpoint::hit("payment.decided");
-        self.store(wallet, lock, &notes).map_err(WalletError::NotWritten)?;
+        self.store(wallet, &notes).map_err(WalletError::NotWritten)?;
         Ok(effects)
     }
 
     fn send_batch(
         &mut self,
         online: &mut OnlineWallet,
-        lock: &FileLock,
         effects: Vec<Effect>,
         on_accepted: &mut dyn FnMut(),
     ) -> Result<()> {
@@ -202,12 +197,12 @@ impl SyncedState {
 
         let wallet = &mut online.wallet;
         let has_unsent = !unsent.is_empty();
-        if let Err(error) = self.record(wallet, lock, Event::BatchEnded { accepted, unsent })
+        if let Err(error) = self.record(wallet, Event::BatchEnded { accepted, unsent })
             && has_unsent
         {
             wallet.events.emit(FileEvent::BatchEndNotSaved { reason: error.to_string() });
         }
-        failure.map_or(Ok(()), |(sending, error)| self.record_answer(wallet, lock, sending, Err(error)))
+        failure.map_or(Ok(()), |(sending, error)| self.record_answer(wallet, sending, Err(error)))
     }
 
     fn send_stored(&mut self, online: &mut OnlineWallet, txid: Txid) -> Result<(), NodesError> {
@@ -223,16 +218,37 @@ impl SyncedState {
         sent
     }
 
+    /// Sends again what the node lacks, parents first.
+    pub(in crate::payments) fn resend(
+        &mut self,
+        wallet: &mut Wallet,
+        nodes: &mut Nodes,
+        txids: &[Txid],
+    ) -> Result<Refusals> {
+        let mut refusals = Refusals::new();
+        for txid in txids {
+            if let Err(error) = self.submit(nodes, txid, |parent| refusals.contains_key(parent)) {
+                refusals.insert(*txid, error);
+            }
+        }
+
+        if refusals.len() < txids.len() {
+            self.rescan(wallet, nodes)?;
+        }
+        // A peer need not announce a transaction back.
+        for txid in txids {
+            if !refusals.contains_key(txid) && !self.view.has(txid) {
+                self.synced.view = self.review().view_with(*txid);
+            }
+        }
+        Ok(refusals)
+    }
+
     /// Gives a node a transaction that the wallet file has: a new attempt, or one that a sync sends again.
     ///
     /// Its owner has agreed to the fee, so the node need not suspect a mistake. A parent that `is_unsent` goes with it,
     /// because the child may pay for both.
-    pub(in crate::payments) fn submit(
-        &self,
-        nodes: &mut Nodes,
-        txid: &Txid,
-        is_unsent: impl Fn(&Txid) -> bool,
-    ) -> Result<(), NodesError> {
+    fn submit(&self, nodes: &mut Nodes, txid: &Txid, is_unsent: impl Fn(&Txid) -> bool) -> Result<(), NodesError> {
         let graph = self.book.graph();
         let Some(transaction) = graph.get(txid) else { return Ok(()) };
 
@@ -244,27 +260,21 @@ impl SyncedState {
 
     /// Keeps the snapshot, from which the command has selected its coins.
     fn finds_after_rescan(&mut self, online: &mut OnlineWallet, txid: &Txid) -> bool {
-        let snapshot = mem::take(&mut self.snapshot);
+        let snapshot = mem::take(&mut self.synced.snapshot);
         let has_scanned = self.rescan(&mut online.wallet, &mut online.nodes).is_ok();
-        self.snapshot = snapshot;
+        self.synced.snapshot = snapshot;
 
         has_scanned && self.view.has(txid)
     }
 
-    fn record_answer(
-        &mut self,
-        wallet: &mut Wallet,
-        lock: &FileLock,
-        sending: Sending,
-        sent: Result<(), NodesError>,
-    ) -> Result<()> {
+    fn record_answer(&mut self, wallet: &mut Wallet, sending: Sending, sent: Result<(), NodesError>) -> Result<()> {
         let txid = sending.txid;
         let answer = match &sent {
             Ok(()) => Answer::Accepted,
             Err(error) if error.is_unanswered() => Answer::Missing,
             Err(_) => Answer::Refused,
         };
-        if let Err(error) = self.record(wallet, lock, Event::Answered(sending, answer))
+        if let Err(error) = self.record(wallet, Event::Answered(sending, answer))
             && answer == Answer::Refused
         {
             wallet.events.emit(FileEvent::RefusalNotSaved { txid, reason: error.to_string() });

@@ -5,13 +5,13 @@
 //! | `observe` | makes the value: asks where the transactions of the orders are |
 //! | `substitutes` | the last step of that: has the owner paid a stuck order in another way? |
 //! | `ancestors` | fetches the ancestors of a new transaction |
-//! | `store` | writes the orders to the wallet file |
-//! | `broadcast` | adds a transaction to its order, stores it, and broadcasts it |
+//! | `locked` | [`LockedState`]: the same value with the wallet's lock, which can change and store the orders |
+//! | `broadcast` | its steps for a transaction: add it to its order, store it, and broadcast it |
 
 mod ancestors;
 mod broadcast;
+mod locked;
 mod observe;
-mod store;
 mod substitutes;
 
 use tally_primitives::hash::Txid;
@@ -20,27 +20,24 @@ use tally_primitives::transaction::Transaction;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 use crate::ledger::Snapshot;
-use crate::orders::{
-    Answer, BlindSpot, Book, Effect, Event, Order, OrderError, OrderId, OrderRef, Review, Terms, View,
-};
-use crate::policies::UnixTime;
+use crate::orders::{BlindSpot, Book, Order, OrderError, OrderId, OrderRef, Review, View};
 
+pub(super) use broadcast::Refusals;
 pub use broadcast::{Outgoing, StoredAttempt};
-pub(super) use observe::{Observation, observe};
+pub use locked::{LockedState, change_stored_orders};
+pub(super) use observe::observe;
 
-/// A wallet's coins and orders, as of one sync. After the next sync, use only the value that it returns.
+/// A wallet's coins and orders, as of one sync. Its orders can only be read.
 #[derive(Debug)]
 pub struct SyncedState {
     /// The tip, the coins and the unconfirmed transactions.
     pub snapshot: Snapshot,
-    /// A working copy of the orders in the wallet file. [`Self::handle`] changes it, and [`Self::store`] writes it.
     book: Book,
     view: View,
     blind_spots: Vec<BlindSpot>,
     earlier_doubts: Vec<OrderId>,
 }
 
-/// Questions about the orders.
 impl SyncedState {
     pub fn book(&self) -> &Book {
         &self.book
@@ -139,31 +136,5 @@ impl SyncedState {
             (None, Some(spot)) => Advice::AskAnotherNode { order: order.reference(), spot: spot.clone() },
             (None, None) => Advice::Retry { order: order.reference() },
         }
-    }
-}
-
-/// Changes in memory.
-impl SyncedState {
-    /// See [`Book::handle`].
-    pub fn handle(&mut self, event: Event) -> Result<Vec<Effect>, OrderError> {
-        self.book.handle(&mut self.view, event)
-    }
-
-    /// The order with this transaction. A transaction that another copy of the wallet has made gets a new order, in
-    /// memory.
-    pub fn import(&mut self, wallet: &Wallet, transaction: &Transaction, answer: Answer) -> Result<OrderId> {
-        let terms = wallet.terms_of(transaction);
-        self.handle(Event::Import { transaction: transaction.clone(), terms, time: UnixTime::now(), answer })?;
-        Ok(self.book.order_with(&transaction.txid()).map(Order::id).expect("the book has imported it"))
-    }
-
-    /// See [`Book::doubt_failed_cancellations`].
-    pub(super) fn doubt_failed_cancellations(&mut self, terms: &Terms) {
-        self.book.doubt_failed_cancellations(&self.view, terms);
-    }
-
-    /// Counts a transaction that a node has accepted as in the mempool. A peer need not announce it back.
-    pub(super) fn assume_in_mempool(&mut self, txid: Txid) {
-        self.view = self.review().view_with(txid);
     }
 }

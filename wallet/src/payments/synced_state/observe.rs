@@ -2,7 +2,6 @@
 //! has spent these instead. This file only collects facts. [`crate::orders`] draws the conclusions.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem;
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Input, OutPoint, Transaction};
@@ -10,29 +9,25 @@ use tally_primitives::units::Height;
 
 use super::SyncedState;
 use super::substitutes::blind_spots_of;
+use crate::keys::Addresses;
 use crate::ledger::{Record, Snapshot, spends_any};
-use crate::orders::{Book, Effect, Event, FINAL_DEPTH, Facts, Order, Place, Stored, View};
+use crate::orders::{Book, Event, FINAL_DEPTH, Facts, Order, Place, Stored, View};
 use crate::payments::lookup::{ForeignHistory, fetch, find_rival, lock_of, successor_of};
 use crate::payments::{Result, Wallet};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, read_coins};
 
-pub struct Observation {
-    pub synced: SyncedState,
-    /// The attempts that the node lacks.
-    pub to_resend: Vec<Effect>,
-}
-
 /// Reads the stored orders, and finds out what the chain and the mempool say about them. `snapshot` is the result of
 /// the scan just before.
-pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Result<Observation> {
+pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Result<SyncedState> {
     let keychain_of = |lock: &LockHash| wallet.chain.addresses.path_of(lock).map(|path| path.keychain);
     let mut book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
     let mut facts = Facts { now: UnixTime::now(), contracts: contracts(wallet), ..Facts::default() };
     let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts)?;
 
     if nodes.light_client().is_some() {
-        let is_hidden = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| !touches(wallet, paid));
+        let is_hidden =
+            |txid: &Txid| book.graph().get(txid).is_some_and(|paid| !touches(&wallet.chain.addresses, paid));
         let accepted = book.attempts().filter(|attempt| attempt.is_expected() && !attempt.is_unanswered());
         view.hidden = accepted.map(|attempt| attempt.txid).filter(is_hidden).collect();
     }
@@ -42,24 +37,13 @@ pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Re
     }
 
     book.note_tip(wallet.chain.tips.highest_tip());
-    let to_resend = book.handle(&mut view, Event::Viewed(facts))?;
+    book.handle(&mut view, Event::Viewed(facts))?;
 
     let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
     let earlier_doubts = book.doubts();
     let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_doubts };
     synced.find_own_payments(wallet, nodes)?;
-    Ok(Observation { synced, to_resend })
-}
-
-impl SyncedState {
-    /// Scans and observes again within a command. Returns what to send again.
-    pub(in crate::payments) fn rescan(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Vec<Effect>> {
-        let snapshot = wallet.scan(nodes, wallet.file.state().rows, wallet.chain.excerpt_for())?;
-        let Observation { synced, to_resend } = observe(wallet, nodes, snapshot)?;
-
-        *self = SyncedState { earlier_doubts: mem::take(&mut self.earlier_doubts), ..synced };
-        Ok(to_resend)
-    }
+    Ok(synced)
 }
 
 /// Also adds double spends to the book, and fees and completed drafts to the facts.
@@ -90,7 +74,7 @@ fn build_view(
     for record in rivals.iter().filter_map(|rival| records.get(&rival.txid())) {
         view.places.insert(record.txid, Place::at(record.height, snapshot.height));
     }
-    rivals.extend(search_filters(wallet, nodes, book, &mut view, snapshot.height));
+    rivals.extend(search_filters(&wallet.chain.addresses, nodes, book, &mut view, snapshot.height));
     book.handle(&mut view, Event::Fetched(rivals.into_iter().map(Stored::from).collect()))?;
 
     view.orphaned = find_orphaned(nodes, book, &view, snapshot.height)?;
@@ -115,15 +99,15 @@ fn contracts(wallet: &Wallet) -> Vec<(LockHash, String)> {
 
 /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack
 /// spends them too.
-fn search_filters(wallet: &Wallet, nodes: &mut Nodes, book: &Book, view: &mut View, tip: Height) -> Vec<Transaction> {
+fn search_filters(own: &Addresses, nodes: &mut Nodes, book: &Book, view: &mut View, tip: Height) -> Vec<Transaction> {
     let Some(client) = nodes.light_client() else { return Vec::new() };
-    let is_visible = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| touches(wallet, paid));
+    let is_visible = |txid: &Txid| book.graph().get(txid).is_some_and(|paid| touches(own, paid));
     let is_absent = |order: &&Order| order.payments().any(|paid| !view.has(&paid.txid) && is_visible(&paid.txid));
     let Some(begun) = book.orders().iter().filter(is_absent).map(Order::height).min() else { return Vec::new() };
 
     let absent = book.graph().0.iter().filter(|(txid, _)| !view.has(txid) && book.order_with(txid).is_none());
     let inputs = absent.flat_map(|(_, stored)| &stored.transaction.inputs);
-    let inputs: Vec<Input> = inputs.filter(|input| !wallet.is_mine(&lock_of(input))).cloned().collect();
+    let inputs: Vec<Input> = inputs.filter(|input| !own.contains(&lock_of(input))).cloned().collect();
     if inputs.is_empty() {
         return Vec::new();
     }
@@ -135,9 +119,9 @@ fn search_filters(wallet: &Wallet, nodes: &mut Nodes, book: &Book, view: &mut Vi
     spenders.into_iter().map(|found| found.transaction).collect()
 }
 
-fn touches(wallet: &Wallet, transaction: &Transaction) -> bool {
+fn touches(own: &Addresses, transaction: &Transaction) -> bool {
     let paid = transaction.outputs.iter().map(|output| output.lock);
-    transaction.inputs.iter().map(lock_of).chain(paid).any(|lock| wallet.is_mine(&lock))
+    transaction.inputs.iter().map(lock_of).chain(paid).any(|lock| own.contains(&lock))
 }
 
 /// Asks about the locks that stored transactions spend from, unless the wallet's own history has those

@@ -18,7 +18,7 @@ use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, CoinType, Keychain};
-use crate::ledger::{ChangeSet, Label, OwnedCoin, Rows, Snapshot, Withheld, sum};
+use crate::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
 use crate::orders::Receipt;
 use crate::sources::Nodes;
 
@@ -125,6 +125,10 @@ impl Wallet {
                 return Ok(());
             }
         }
+    }
+
+    pub fn ledger(&self) -> &Ledger {
+        &self.chain.ledger
     }
 
     /// The block of one of the wallet's own transactions, as of the last sync.

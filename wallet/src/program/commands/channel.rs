@@ -193,11 +193,10 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     check_lock(&mut online, refund_height)?;
     terms.payer = online.wallet.new_policy_key()?;
     let policy = terms.policy();
-    let lock = online.wallet.lock()?;
     // In this order: a channel that cannot be paid leaves no policy behind.
-    let synced = online.wallet.sync_locked(&lock, &mut online.nodes, context.sync_options(Scope::Coins))?;
+    let mut synced = online.lock_and_sync(context.sync_options(Scope::Coins))?;
     let funding = online.fund(&synced, policy.hash(), terms.capacity)?;
-    online.remember(&lock, &name(&policy), &policy)?;
+    online.remember(&name(&policy), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
     let state = ChannelState {
@@ -213,7 +212,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
     let command = command_with("channel status", &options.state);
-    online.send_funding(&lock, &funding, command, context.sync_options(Scope::Coins)).inspect_err(|_| {
+    online.send_funding(&mut synced, &funding, command).inspect_err(|_| {
         context.notices.warning(format_args!(
             "{} TALLY may be locked until block {refund_height}: `wallet channel status {}` goes on, and prints the opening",
             options.amount,
@@ -267,9 +266,9 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     }
     // If the payer replaces it, its inputs show whether it can still be confirmed.
     state.funding = Some(online.nodes.raw_transaction(&state.channel.coin.txid)?);
-    let lock = online.wallet.lock()?;
+    let _lock = online.wallet.lock()?;
     let file = write_down(context, &options.state, state, &view, &online.wallet)?;
-    remember_contract(&mut online, &lock, &file.state.channel.terms)?;
+    remember_contract(&mut online, &file.state.channel.terms)?;
     Channel::new(context, file, OpenWallet::holding(context, online)).shown("open", view.tip, None)
 }
 
@@ -301,7 +300,7 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
         channel.check_can_pay()?;
     }
     let online = channel.wallet.online()?;
-    let lock = online.wallet.lock()?;
+    let _lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
     let with_amount = |amount| state.paid.checked_add(amount).ok_or(ContractError::Exhausted { left: Amount::ZERO });
@@ -311,8 +310,8 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
         }
         let mut payment = new_payment(state, online, sum)?;
         // With every payment: the owner may have forgotten the policies or restored the wallet, and earlier versions paid the change to an address.
-        remember_contract(online, &lock, &state.channel.terms)?;
-        remember_change(online, &lock, &state.channel.terms)?;
+        remember_contract(online, &state.channel.terms)?;
+        remember_change(online, &state.channel.terms)?;
         online.wallet.sign_partial(&mut payment)?;
         (state.paid, state.latest) = (sum, Some(payment));
         channel.file.save()?;
@@ -343,13 +342,13 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     let mut channel = Channel::open(context, &options.state, Some(Side::Receiver))?;
     let online = channel.wallet.online()?;
     // First, because waiting for it takes time, in which another command may close the channel.
-    let lock = online.wallet.lock()?;
+    let _lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
     let (paid, latest) = state.channel.check(&payment, state.paid)?;
     let view = online.look(&state.channel.terms.policy())?;
     check_coin(state, &view, margin_blocks(&online.wallet.params))?;
-    remember_contract(online, &lock, &state.channel.terms)?;
+    remember_contract(online, &state.channel.terms)?;
     // Earlier versions did not write it down.
     if state.funding.is_none() {
         state.funding = online.nodes.raw_transaction(&state.channel.coin.txid).ok();

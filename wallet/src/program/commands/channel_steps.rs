@@ -62,9 +62,8 @@ impl<'a> Channel<'a> {
             }
             checked => checked?,
         }
-        let lock = online.wallet.lock()?;
-        let command = command_with("channel status", &self.file.path);
-        Ok(online.send_funding(&lock, funding, command, self.context.sync_options_for_contract())?)
+        let mut synced = online.lock_and_sync(self.context.sync_options_for_contract())?;
+        Ok(online.send_funding(&mut synced, funding, command_with("channel status", &self.file.path))?)
     }
 
     /// Refuses the state file of the other side.
@@ -302,18 +301,18 @@ pub(super) fn name(policy: &SpendingPolicy) -> String {
 }
 
 /// Remembers the policy of the channel's own coin, unless the wallet knows it already.
-pub(super) fn remember_contract(online: &mut OnlineWallet, lock: &FileLock, terms: &Terms) -> Result<()> {
+pub(super) fn remember_contract(online: &mut OnlineWallet, terms: &Terms) -> Result<()> {
     let policy = terms.policy();
     if !online.remembers(&policy) {
-        online.remember(lock, &name(&policy), &policy)?;
+        online.remember(&name(&policy), &policy)?;
     }
     Ok(())
 }
 
 /// Remembers the policy of the channel's change, and returns its name.
-pub(super) fn remember_change(online: &mut OnlineWallet, lock: &FileLock, terms: &Terms) -> Result<String> {
+pub(super) fn remember_change(online: &mut OnlineWallet, terms: &Terms) -> Result<String> {
     let name = change_name(terms);
-    online.remember(lock, &name, &terms.change())?;
+    online.remember(&name, &terms.change())?;
     Ok(name)
 }
 
@@ -434,7 +433,6 @@ impl Channel<'_> {
             online.forget(&terms.change())?;
             return Ok((None, left));
         }
-        let lock = online.wallet.lock()?;
-        Ok((Some(remember_change(online, &lock, terms)?), left))
+        Ok((Some(remember_change(online, terms)?), left))
     }
 }

@@ -12,6 +12,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 
+use super::paying::Session;
 use super::policy::{ListedPolicy, holdings};
 use super::sweep::{Batch, SweepError, sign_what_fits};
 use super::{Printed, look};
@@ -232,8 +233,8 @@ const WAIT: &str = "A transaction that spends several of the merged coins may ha
 
 /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
-    let mut online = context.online()?;
-    let (lock, mut synced) = online.lock_and_sync(context.sync_options_for_paying(options.consent))?;
+    let mut session = Session::open(context, options.consent)?;
+    let Session { online, synced, .. } = &mut session;
     let mut pricing = Pricing::ask(options.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     let rate = pricing.usual().rate;
 
@@ -257,10 +258,10 @@ fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
     let there = sum(planned.iter().flat_map(|(_, priced)| &priced.payment.spent));
     let prices = planned.iter().map(|(_, priced)| priced.price).collect();
     let mut reasons = Vec::new();
-    let payments = sign_what_fits(context, &online.wallet, &synced, planned, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet.params, synced.book(), planned, &mut reasons)?;
     let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
     let batch = Batch { payments, there, reasons, policies: Vec::new(), prices, limit, wording };
     // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
     let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
-    batch.carry_out(context, &mut online, &mut synced, &lock, options.consent, advice)
+    batch.carry_out(&mut session, advice)
 }

@@ -14,7 +14,7 @@ use super::{Printed, Reported, sent_in, to_json};
 use crate::files::waiter::Waiter;
 use crate::ledger::confirmations;
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
-use crate::payments::{OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
+use crate::payments::{LockedState, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
 use crate::program::advice::for_wallet;
 use crate::program::outbid::{FeeAdvice, find_outbid, find_remedy, how_to_pay_more};
 use crate::program::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
@@ -38,7 +38,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
         return sent.report(session);
     };
 
-    let Session { context, mut online, mut synced, lock, .. } = session;
+    let Session { context, mut online, synced, .. } = session;
     if sent.is_draft() {
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }
@@ -48,7 +48,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
 
     let waiter = Waiter::mark(&context.wallet, order);
     let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
-    drop(lock);
+    let mut synced = synced.unlock();
     let waiter = report_interruption(context, order, &report, waiter, Arc::clone(&early));
     if !context.json {
         // Printing the result reports a closed output.
@@ -222,26 +222,20 @@ fn receipt(synced: &SyncedState, order: OrderRef) -> Option<Receipt> {
 
 /// Printing the result ends the order's doubt. That needs no node, but it needs the newest book, because other commands
 /// have run in the meantime.
-fn lock_again(
-    context: &Context,
-    mut wallet: Wallet,
-    mut synced: SyncedState,
-    order: OrderRef,
-) -> Option<Box<Reported>> {
+fn lock_again(context: &Context, mut wallet: Wallet, synced: SyncedState, order: OrderRef) -> Option<Box<Reported>> {
     let warn = |error: &WalletError| {
         context
             .notices
             .warning(format_args!("the next equal `wallet send` may repeat this payment instead of paying: {error}"));
     };
-    let lock = synced.relock_without_sync(&mut wallet).inspect_err(warn).ok()?;
+    let synced = LockedState::without_sync(synced, &mut wallet).inspect_err(warn).ok()?;
     let order = synced.check_reference(order).ok()?;
 
     // One of those commands may have reported the payment as lost.
     let is_lost = synced.book().order(order).is_ok_and(|order| {
         !order.payments().any(|attempt| attempt.is_expected() || synced.view().is_confirmed(&attempt.txid))
     });
-    (!is_lost)
-        .then(|| Box::new(Reported { wallet, synced, lock, orders: vec![order], notices: context.notices.clone() }))
+    (!is_lost).then(|| Box::new(Reported { wallet, synced, orders: vec![order], notices: context.notices.clone() }))
 }
 
 fn extend(report: &mut Value, more: Value) {

@@ -42,9 +42,8 @@ use tally_process::wrap;
 use super::advice::{AdvisedCommand, ShownTxid};
 use super::context::{Context, command_for};
 use super::{Notices, ProgramError, Result};
-use crate::files::replace::FileLock;
 use crate::orders::{Event, OrderId};
-use crate::payments::{OnlineWallet, SyncedState, Wallet};
+use crate::payments::{LockedState, OnlineWallet, SyncedState, Wallet};
 use crate::sources::Scope;
 
 pub(super) use reporting::write_result;
@@ -78,8 +77,7 @@ pub struct Printed {
 #[derive(Debug)]
 struct Reported {
     wallet: Wallet,
-    synced: SyncedState,
-    lock: FileLock,
+    synced: LockedState,
     orders: Vec<OrderId>,
     notices: Notices,
 }
@@ -118,9 +116,9 @@ impl Printed {
     /// Call this after printing. Until then, a killed program has reported nothing, and the next equal `send` repeats the order.
     pub fn note_printed(&mut self) {
         let Some(reported) = self.reported.take() else { return };
-        let Reported { mut wallet, mut synced, lock, orders, notices } = *reported;
+        let Reported { mut wallet, mut synced, orders, notices } = *reported;
 
-        let end_doubt = |order| synced.record(&mut wallet, &lock, Event::ResultPrinted(order));
+        let end_doubt = |order| synced.record(&mut wallet, Event::ResultPrinted(order));
         if let Err(error) = orders.into_iter().try_for_each(end_doubt) {
             notices.warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"

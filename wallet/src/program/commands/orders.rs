@@ -12,7 +12,7 @@ use tally_process::tally::examples_in;
 use super::Printed;
 use crate::ledger::{Label, saturating_sum};
 use crate::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
-use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet, few};
+use crate::payments::{LockedState, OrderHandling, SyncOptions, SyncedState, Wallet, few};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::formats::{render, text_or};
@@ -93,7 +93,8 @@ pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let wallet = &mut online.wallet;
     let receipts = newest_receipts(context, wallet, &synced, options)?;
     if !context.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
-        synced.note_listed(wallet, receipts.iter().filter_map(|receipt| receipt.order).collect())?;
+        let listed = receipts.iter().filter_map(|receipt| receipt.order).collect();
+        synced = LockedState::note_listed(synced, wallet, listed);
     }
 
     let review = synced.review();
@@ -221,7 +222,7 @@ fn text(orders: &[ShownOrder]) -> String {
 
 pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
     let mut online = context.online()?;
-    let (lock, mut synced) = online.lock_and_sync(without_resending(context))?;
+    let mut synced = online.lock_and_sync(without_resending(context))?;
     let id = synced.check_reference(options.order)?;
 
     // Only in memory, until the owner agrees.
@@ -240,7 +241,7 @@ pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
         ),
     };
     prompt::agree(&format!("{risk}\nAbandon order {id}?"), options.yes, "nothing was abandoned")?;
-    synced.record(&mut online.wallet, &lock, Event::Abandon(id))?;
+    synced.record(&mut online.wallet, Event::Abandon(id))?;
 
     let text = format!("Order {id} is abandoned, and its coins are free. {}", if options.yes { &risk } else { "" });
     Ok(Printed::new(context, &json!({ "order": id, "status": status, "may_confirm": may_confirm }), text.trim_end()))

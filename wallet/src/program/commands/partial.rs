@@ -32,7 +32,7 @@ use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTra
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
 use crate::payments::removal::Removal;
-use crate::payments::{Funds, OnlineWallet, SyncOptions, WaitingError, Wallet, WalletError, list_txids};
+use crate::payments::{Funds, OnlineWallet, WaitingError, Wallet, WalletError, list_txids};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
@@ -170,7 +170,8 @@ pub(crate) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
         PartialCommand::Broadcast(options) => {
             let text = read_text(&options.finalise.file.file)?;
             let (online, transaction) = finalise(context, &text, options.finalise.way)?;
-            let txid = send_from(context, online, &transaction, options.replacement)?;
+            send_from(context, online, &transaction, options.replacement)?;
+            let txid = transaction.txid();
             let printed = Printed::new(context, &json!({ "txid": txid }), format!("Sent in transaction {txid}"));
             return Ok(Printed { done: sent_in([txid]), ..printed });
         }
@@ -400,65 +401,35 @@ pub struct Broadcast {
     pub replacement: Replacement,
 }
 
-/// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of `wallet`, the wallet remembers
-/// it like every payment.
-fn send_finished(
+/// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of the
+/// wallet, it gets an order like every payment.
+fn send_from(
     context: &Context,
-    mut wallet: Option<Wallet>,
-    mut nodes: Nodes,
-    params: &Params,
+    mut online: OnlineWallet,
     transaction: &Transaction,
     replacement: Replacement,
-    sync_options: SyncOptions<'_>,
-) -> Result<Txid> {
-    let txid = transaction.txid();
-    let is_own = wallet.as_mut().map(|wallet| is_payer(wallet, transaction)).transpose()?.unwrap_or(false);
-    let replaced = match wallet {
-        Some(wallet) if is_own => {
-            send_own(context, &mut OnlineWallet { wallet, nodes }, transaction, replacement, sync_options)?
-        }
-        wallet => {
-            let replaced = find_replaced(params, &mut nodes, None, transaction)?;
-            allow(&replaced, replacement)?;
-            let sent = nodes.submit(transaction);
-            // Peers also refuse a confirmed transaction. If it pays this wallet, a look finds it.
-            let is_confirmed = |mut wallet: Wallet| {
-                wallet.sync(&mut nodes, sync_options).is_ok_and(|synced| synced.is_confirmed(&wallet, &txid))
-            };
-            match sent {
-                Err(error) if error.is_unreachable() || !wallet.is_some_and(is_confirmed) => return Err(error.into()),
-                _ => replaced,
-            }
-        }
-    };
-    if !replaced.is_empty() {
-        context.notices.note(format_args!("{txid} replaces {}", list_txids(&replaced)));
-    }
-    Ok(txid)
-}
-
-pub(super) fn send_from(
-    context: &Context,
-    online: OnlineWallet,
-    transaction: &Transaction,
-    replacement: Replacement,
-) -> Result<Txid> {
-    let params = online.wallet.params.clone();
+) -> Result<()> {
     let sync_options = context.sync_options(Scope::Coins);
-    send_finished(context, Some(online.wallet), online.nodes, &params, transaction, replacement, sync_options)
+    if is_payer(&mut online.wallet, transaction)? {
+        return send_own(context, &mut online, transaction, replacement);
+    }
+
+    let sent = send_foreign(context, &online.wallet.params, &mut online.nodes, transaction, replacement);
+    // Peers also refuse a confirmed transaction. If it pays this wallet, a sync finds it.
+    let is_confirmed = matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
+        && online.sync(sync_options).is_ok_and(|synced| synced.is_confirmed(&online.wallet, &transaction.txid()));
+    if is_confirmed { Ok(()) } else { Ok(sent?) }
 }
 
-/// Returns the payments that the transaction has replaced.
 fn send_own(
     context: &Context,
     online: &mut OnlineWallet,
     transaction: &Transaction,
     replacement: Replacement,
-    sync_options: SyncOptions<'_>,
-) -> Result<Vec<Txid>> {
-    let (lock, mut synced) = online.lock_and_sync(sync_options)?;
+) -> Result<()> {
+    let synced = &mut online.lock_and_sync(context.sync_options(Scope::Coins))?;
     if synced.is_confirmed(&online.wallet, &transaction.txid()) {
-        return Ok(Vec::new());
+        return Ok(());
     }
     let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&synced.snapshot), transaction)?;
     allow(&replaced, replacement)?;
@@ -466,17 +437,40 @@ fn send_own(
     let mut displaces = Vec::new();
     for txid in &replaced {
         let old = synced.book().graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
-        displaces.push(synced.import(&online.wallet, &old, Answer::Accepted)?);
+        displaces.push(synced.import(&old, online.wallet.terms_of(&old), Answer::Accepted)?);
     }
 
     let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
-    let removal = Removal::find(online, &synced, &replaced, &coins)?;
+    let removal = Removal::find(online, synced, &replaced, &coins)?;
 
     let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    warn_of_drops(context, &synced, &removal, &replaced)?;
-    synced.send_out(online, &lock, outgoing)?;
-    Ok(replaced)
+    warn_of_drops(context, synced, &removal, &replaced)?;
+    synced.send_out(online, outgoing)?;
+    note_replaced(context, transaction, &replaced);
+    Ok(())
+}
+
+/// Sends a transaction that belongs to no order.
+fn send_foreign(
+    context: &Context,
+    params: &Params,
+    nodes: &mut Nodes,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<(), WalletError> {
+    let replaced = find_replaced(params, nodes, None, transaction)?;
+    allow(&replaced, replacement)?;
+
+    nodes.submit(transaction)?;
+    note_replaced(context, transaction, &replaced);
+    Ok(())
+}
+
+fn note_replaced(context: &Context, transaction: &Transaction, replaced: &[Txid]) {
+    if !replaced.is_empty() {
+        context.notices.note(format_args!("{} replaces {}", transaction.txid(), list_txids(replaced)));
+    }
 }
 
 /// Whether a transaction spends coins of this wallet, or of a policy that it takes part in.
@@ -540,16 +534,19 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
     let txid = match PartialTransaction::is_in(&text) {
         true => {
             let (online, transaction) = finalise(context, &text, None)?;
-            send_from(context, online, &transaction, options.replacement)?
+            send_from(context, online, &transaction, options.replacement)?;
+            transaction.txid()
         }
         false => {
             let transaction = encode::decode_hex(&hex_digits(&text), MAX_ENCODED_SIZE);
             let transaction: Transaction = transaction.map_err(|source| ProgramError::Transaction { source })?;
             let params = params(context)?;
-            let nodes = context.nodes(&params)?;
-            let wallet = context.open_without_asking();
-            let sync_options = SyncOptions::new(Scope::Coins);
-            send_finished(context, wallet, nodes, &params, &transaction, options.replacement, sync_options)?
+            let mut nodes = context.nodes(&params)?;
+            match context.open_without_asking() {
+                Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, options.replacement)?,
+                None => send_foreign(context, &params, &mut nodes, &transaction, options.replacement)?,
+            }
+            transaction.txid()
         }
     };
     Ok(Printed { done: sent_in([txid]), ..Printed::new(context, &json!({ "txid": txid }), txid.to_string()) })

@@ -1,5 +1,4 @@
-//! What `send`, `retry`, `bump`, `cancel` and `speed-up` have in common: they sign a transaction, ask the owner, store
-//! it, and broadcast it.
+//! What the commands that pay have in common: they sign a transaction, ask the owner, store it, and broadcast it.
 //!
 //! Each step needs the result of the one before, so none of them can store without consent, or broadcast without storing.
 
@@ -13,7 +12,6 @@ use tally_primitives::units::{Amount, FeeRate};
 use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
-use crate::files::replace::FileLock;
 use crate::ledger::{ChangeSet, Label, OwnedCoin};
 use crate::orders::{Circumstances, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
@@ -21,7 +19,9 @@ use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
 use crate::payments::removal::{Payer, Removal, Removed, replaced_by};
 use crate::payments::replacement::Replaceable;
-use crate::payments::{OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError, list_txids};
+use crate::payments::{
+    LockedState, OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError, list_txids,
+};
 use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
@@ -104,14 +104,18 @@ pub(super) struct StoredPayment {
 /// A wallet that is in sync with the chain, and that no other process can pay with.
 pub(super) struct Session<'a> {
     pub context: &'a Context,
-    /// It comes before the nodes, so that it is released before their connections close.
-    pub lock: FileLock,
+    /// It comes before the nodes, so that its lock is released before their connections close.
+    pub synced: LockedState,
     pub online: OnlineWallet,
-    pub synced: SyncedState,
     pub consent: Consent,
 }
 
 impl<'a> Session<'a> {
+    /// Opens the wallet for an ordinary payment.
+    pub fn open(context: &'a Context, consent: Consent) -> Result<Session<'a>> {
+        Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))
+    }
+
     /// Locks the wallet, and syncs it.
     pub fn begin(
         context: &'a Context,
@@ -119,30 +123,18 @@ impl<'a> Session<'a> {
         consent: Consent,
         options: SyncOptions<'_>,
     ) -> Result<Session<'a>> {
-        let (lock, synced) = online.lock_and_sync(options)?;
-        Ok(Session { context, online, lock, synced, consent })
+        let synced = online.lock_and_sync(options)?;
+        Ok(Session { context, online, synced, consent })
     }
 
     /// Signs a transaction and adds it to its order, both in memory. It stays unsigned if this wallet only watches,
     /// or if others must sign too.
     pub fn sign(&mut self, draft: Draft) -> Result<SignedPayment> {
-        let Draft {
-            command,
-            payment,
-            circumstances,
-            left,
-            signer,
-            missing,
-            mut summary,
-            question,
-            replaces,
-            label,
-            notes,
-        } = draft;
+        let Draft { payment, left, missing, mut summary, question, replaces, .. } = draft;
         let account = &self.online.wallet.account;
         let genesis = self.online.wallet.params.genesis_hash();
 
-        let signer: &dyn Signer = match &signer {
+        let signer: &dyn Signer = match &draft.signer {
             Some(keys) => keys,
             None => account,
         };
@@ -154,11 +146,11 @@ impl<'a> Session<'a> {
         let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &coins), |old| vec![old]);
         let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
 
-        let attempt = Signed::new(command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
+        let attempt = Signed::new(draft.command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, circumstances)?;
-        outgoing.notes.merge(notes);
-        outgoing.notes.transaction_labels.extend(label.map(|label| (txid, Some(label))));
+        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, draft.circumstances)?;
+        outgoing.notes.merge(draft.notes);
+        outgoing.notes.transaction_labels.extend(draft.label.map(|label| (txid, Some(label))));
 
         warn_of_drops(self.context, &self.synced, &removal, &replaced)?;
         let drops = removal.payments();
@@ -192,7 +184,7 @@ impl<'a> Session<'a> {
     }
 
     pub fn store(&mut self, payment: ApprovedPayment) -> Result<StoredPayment> {
-        let attempt = self.synced.store_attempt(&mut self.online.wallet, &self.lock, payment.outgoing)?;
+        let attempt = self.synced.store_attempt(&mut self.online.wallet, payment.outgoing)?;
         Ok(StoredPayment { attempt, result: payment.result })
     }
 
@@ -203,7 +195,7 @@ impl<'a> Session<'a> {
         let id = attempt.order;
         let waits_for_contract = result.signed && !attempt.is_for_broadcast();
 
-        let doubt = match self.synced.broadcast(&mut self.online, &self.lock, attempt) {
+        let doubt = match self.synced.broadcast(&mut self.online, attempt) {
             Ok(()) => None,
             Err(error @ WalletError::Unanswered { .. }) => Some(error),
             Err(error) => return Err(error.into()),
@@ -431,12 +423,12 @@ impl Sent {
     }
 
     fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
-        let Session { context, online, synced, lock, consent } = session;
+        let Session { context, online, synced, consent } = session;
         let orders: Vec<OrderId> = order.into_iter().chain(self.sped_up.iter().map(|parent| parent.order)).collect();
         let ends_doubts = !orders.is_empty() && self.doubt.is_none() && !consent.dry_run;
 
         let notices = context.notices.clone();
-        let reported = ends_doubts.then(|| Box::new(Reported { wallet: online.wallet, synced, lock, orders, notices }));
+        let reported = ends_doubts.then(|| Box::new(Reported { wallet: online.wallet, synced, orders, notices }));
         Printed { reported, ..self.print(context) }
     }
 

@@ -9,6 +9,7 @@ use tally_primitives::sync;
 
 use crate::files::wallet_file::WalletFile;
 use crate::orders::OrderRef;
+use crate::payments::change_stored_orders;
 
 /// How long Ctrl-C waits for the wallet's lock. A look at the chain may hold it.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
@@ -56,12 +57,11 @@ impl EarlyReport {
     /// Lets a later `bump` end the order's doubt. If this fails, the doubt only lasts longer, which never pays twice.
     pub fn store_interruption(&self) {
         let Some(mut file) = self.file.as_ref().filter(|_| self.is_printed()).map(sync::lock) else { return };
-        let Ok(lock) = file.lock_within(LOCK_PATIENCE) else { return };
 
         let id = self.order.id();
-        let _ = file.commit(&lock, |state| {
-            if self.order.means(state.book.reference(id)) {
-                state.book.note_interrupted_wait(id);
+        let _ = change_stored_orders(&mut file, LOCK_PATIENCE, |book| {
+            if self.order.means(book.reference(id)) {
+                book.note_interrupted_wait(id);
             }
         });
     }

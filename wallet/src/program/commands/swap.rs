@@ -581,16 +581,16 @@ impl<'a> Swap<'a> {
         Ok(())
     }
 
-    fn fund(&mut self, lock: &FileLock) -> Result<SwapProgress> {
+    fn fund(&mut self) -> Result<SwapProgress> {
         let own = self.file.state.sides()[0];
         let (amount, refund_height, name) = (own.amount, own.refund_height, self.name());
-        let sync_options = self.context.sync_options_for_contract();
         let give = self.give.online()?;
+        let mut synced = give.lock_and_sync(self.context.sync_options_for_contract())?;
+
         let transaction = match self.file.state.funding.clone() {
             Some(transaction) => transaction,
             None => {
-                give.remember(lock, &name, &self.policies[0])?;
-                let synced = give.wallet.sync_locked(lock, &mut give.nodes, sync_options)?;
+                give.remember(&name, &self.policies[0])?;
                 if give.look(&self.policies[0])?.is_paid(amount) {
                     return Ok(SwapProgress::look_again());
                 }
@@ -601,7 +601,7 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        give.send_funding(lock, &transaction, command_with("swap next", &self.file.path), sync_options)?;
+        give.send_funding(&mut synced, &transaction, command_with("swap next", &self.file.path))?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",
@@ -713,7 +713,7 @@ impl Contract for Swap<'_> {
 
     fn act(&mut self, step: SwapStep, [give, get]: &[Chain; 2], lock: Option<FileLock>) -> Result<SwapProgress> {
         match (step, lock) {
-            (SwapStep::Fund, Some(lock)) if self.has_agreed || self.file.state.funding.is_some() => self.fund(&lock),
+            (SwapStep::Fund, Some(_lock)) if self.has_agreed || self.file.state.funding.is_some() => self.fund(),
             // The first look saw something else.
             (SwapStep::Fund, _) => Ok(SwapProgress::look_again()),
             (SwapStep::Claim(secret), _) => self.claim(get, secret),

@@ -17,24 +17,23 @@ use tally_process::tally::examples_in;
 use zeroize::Zeroizing;
 
 use super::create::{self, ExtensionArgs};
-use super::paying::{agree, fee_line};
+use super::paying::{Session, agree, fee_line};
 use super::{Printed, sent_in};
 use crate::files::network;
-use crate::files::replace::FileLock;
 use crate::files::wallet_file::Closed;
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
-use crate::orders::FINAL_DEPTH;
+use crate::orders::{Book, FINAL_DEPTH};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
 use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
-    OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, change_policy,
+    LockedState, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
-use crate::program::options::{Consent, Paying, gap_parser};
+use crate::program::options::{Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
 use crate::program::{Context, Result, command_for, formats};
 use crate::sources::{Nodes, NodesError, Scope, scan_chain};
@@ -89,14 +88,17 @@ pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.online()?;
     let Source { piles, there, mut reasons, holdings, lock: _other } =
         Source::open(context, options, &mut online.wallet, &mut online.nodes)?;
-    let (lock, mut synced) = online.lock_and_sync(context.sync_options_for_paying(options.paying.consent))?;
+    let consent = options.paying.consent;
+    let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
+
+    let Session { online, synced, .. } = &mut session;
     let mut pricing = Pricing::ask(options.paying.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
     // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and spend the coins first.
     let to = online.wallet.own_lock()?;
     let planned = plan(&mut pricing, &mut online.nodes, to, &piles)?;
     let prices = planned.iter().map(|(_, priced)| priced.price).collect();
 
-    let payments = sign_what_fits(context, &online.wallet, &synced, planned, &mut reasons)?;
+    let payments = sign_what_fits(context, &online.wallet.params, synced.book(), planned, &mut reasons)?;
     let remaining = |holding: Holding| holding.without(payments.iter().map(|(payment, _)| payment));
     let policies: Vec<Holding> = holdings.into_iter().filter_map(remaining).collect();
     if payments.is_empty() {
@@ -105,7 +107,7 @@ pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     }
     let (limit, wording) = (options.paying.fee.limit(), ("Take", "Take it?"));
     let batch = Batch { payments, there, reasons, policies, prices, limit, wording };
-    batch.carry_out(context, &mut online, &mut synced, &lock, options.paying.consent, None)
+    batch.carry_out(&mut session, None)
 }
 
 /// As many payments as necessary, each with its signer: a transaction has room for some hundred coins, all of one kind. Coins that are not worth
@@ -143,12 +145,12 @@ const MAX_STORED_BYTES: usize = 10_000_000;
 /// Signs as many payments as the wallet file has room for, but at least one. Adds to the `reasons` if coins are left over.
 pub(super) fn sign_what_fits(
     context: &Context,
-    wallet: &Wallet,
-    synced: &SyncedState,
+    params: &Params,
+    book: &Book,
     planned: Vec<(&dyn Signer, PricedPayment)>,
     reasons: &mut Vec<String>,
 ) -> Result<Vec<(Payment, Transaction)>> {
-    let mut bytes: usize = synced.book().graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
+    let mut bytes: usize = book.graph().0.values().map(|stored| stored.transaction.encoded_size()).sum();
     let fitting = planned.iter().take_while(|(_, priced)| {
         bytes += priced.payment.size;
         bytes <= MAX_STORED_BYTES
@@ -158,7 +160,7 @@ pub(super) fn sign_what_fits(
         reasons.push(format!("too many coins for one run: repeat it after {FINAL_DEPTH} confirmations"));
     }
 
-    let genesis = wallet.params.genesis_hash();
+    let genesis = params.genesis_hash();
     let mut progress = Progress::start(&context.notices);
     let mut payments = Vec::new();
     for (signer, PricedPayment { payment, .. }) in planned.into_iter().take(count) {
@@ -197,7 +199,7 @@ pub(super) struct Source {
     /// The policies that hold a part of it.
     pub holdings: Vec<Holding>,
     /// Keeps other processes from spending from the same wallet file until the sweep is done.
-    pub lock: Option<FileLock>,
+    pub lock: Option<LockedState>,
 }
 
 impl Source {
@@ -244,14 +246,13 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet,
 
     // `--background` does not apply to the other wallet.
     let sync_options = SyncOptions { is_background: false, ..context.sync_options_for_paying(options.paying.consent) };
-    let lock = other.lock()?;
-    let synced = other.sync_locked(&lock, nodes, sync_options)?;
+    let synced = other.lock_and_sync(nodes, sync_options)?;
 
     let (piles, holdings) = of_policies(context, &mut other, &synced, path, nodes)?;
     let held = Amount::checked_sum(holdings.iter().map(|holding| holding.amount)).ok_or(NodesError::Overflow)?;
     let frozen = &other.file.state().frozen;
     let source = Source::new(other.account, &synced.snapshot, frozen, &wallet.params, (piles, held))?;
-    Ok(Source { holdings, lock: Some(lock), ..source })
+    Ok(Source { holdings, lock: Some(synced), ..source })
 }
 
 /// Why coins cannot be spent now, and what to do about it.
@@ -490,15 +491,8 @@ pub struct Batch {
 
 impl Batch {
     /// Shows the payments, asks, and sends them. `advice` is what the owner should know afterwards.
-    pub fn carry_out(
-        self,
-        context: &Context,
-        online: &mut OnlineWallet,
-        synced: &mut SyncedState,
-        lock: &FileLock,
-        consent: Consent,
-        advice: Option<&str>,
-    ) -> Result<Printed> {
+    pub(super) fn carry_out(self, session: &mut Session<'_>, advice: Option<&str>) -> Result<Printed> {
+        let Session { context, consent, .. } = *session;
         let total = |part: fn(&Payment) -> Amount| {
             Amount::checked_sum(self.payments.iter().map(|(payment, _)| part(payment))).unwrap_or_default()
         };
@@ -510,8 +504,7 @@ impl Batch {
         summary.extend(self.policies.iter().map(|holding| format!("\n{}", holding.text())));
         agree(&context.notices, &mut summary, self.wording.1, consent)?;
 
-        let (accepted, doubt) =
-            if consent.dry_run { (self.payments.len(), None) } else { self.send(context, online, synced, lock)? };
+        let (accepted, doubt) = if consent.dry_run { (self.payments.len(), None) } else { self.send(session)? };
         let attempted = accepted + usize::from(doubt.is_some());
 
         let mut transactions = Vec::new();
@@ -536,16 +529,11 @@ impl Batch {
     }
 
     /// Returns how many payments a node has accepted, and the error if the next one got no answer.
-    fn send(
-        &self,
-        context: &Context,
-        online: &mut OnlineWallet,
-        synced: &mut SyncedState,
-        lock: &FileLock,
-    ) -> Result<(usize, Option<WalletError>)> {
+    fn send(&self, session: &mut Session<'_>) -> Result<(usize, Option<WalletError>)> {
+        let Session { context, online, synced, .. } = session;
         let mut progress = Progress::start(&context.notices);
         let mut accepted = 0;
-        let sent = synced.send_transfers(online, lock, &self.payments, &mut || {
+        let sent = synced.send_transfers(online, &self.payments, &mut || {
             accepted += 1;
             show_progress(&mut progress, "sent", accepted, self.payments.len());
         });

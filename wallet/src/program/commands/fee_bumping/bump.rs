@@ -28,7 +28,7 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
 
     // The session locks the wallet, so that no other process replaces the same payment. Then it syncs, and sends again
     // what the node has forgotten.
-    let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
+    let mut session = Session::open(context, consent)?;
 
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
     let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;

@@ -112,7 +112,7 @@ struct Lost {
 }
 
 fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Printed> {
-    let Session { context, lock, online, synced, consent } = session;
+    let Session { context, online, synced, consent } = session;
     let payments = synced.book().order(id)?.payments().map(|attempt| attempt.txid);
     let absent: Vec<Txid> = payments.filter(|txid| !synced.view().has(txid)).collect();
     let removal = Removal::find(online, synced, &absent, &BTreeSet::new())?;
@@ -127,7 +127,7 @@ fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Pr
         // The warnings put those orders in doubt.
         let warned = drops.iter().filter_map(|txid| synced.book().order_with(txid)).map(Order::id).collect();
         synced.handle(Event::Cancel(id))?;
-        synced.record(&mut online.wallet, lock, Event::Listed(warned))?;
+        synced.record(&mut online.wallet, Event::Listed(warned))?;
     }
 
     let order = synced.book().order(id)?;

@@ -21,7 +21,7 @@ pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed>
     let txid = args.payment.resolve(context)?;
     let consent = args.paying.consent;
     let fee = &args.paying.fee;
-    let mut session = Session::begin(context, context.online()?, consent, context.sync_options_for_paying(consent))?;
+    let mut session = Session::open(context, consent)?;
 
     // 1. Find the payment, and the output that the child will spend.
     let Session { online, synced, .. } = &mut session;

@@ -90,8 +90,8 @@ fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Resu
 
 /// Prints an order of which only the outcome is left.
 fn report_finished(session: Session<'_>, order: OrderId, wait: WaitArgs) -> Printed {
-    let Session { context, online, synced, lock, consent } = session;
-    drop(lock);
+    let Session { context, online, synced, consent } = session;
+    let synced = synced.unlock();
 
     // An older wallet file has the outcome only if the order had a purpose.
     let wallet = &online.wallet;

@@ -122,7 +122,7 @@ fn take_named(
 
 struct Planner<'a> {
     online: &'a mut OnlineWallet,
-    synced: &'a mut SyncedState,
+    synced: &'a SyncedState,
     pricing: Pricing,
 }
 
@@ -164,21 +164,13 @@ impl Planner<'_> {
         let usual = pricing.plan(&mut online.nodes, &request, coins)?;
         let Some(earlier) = earlier else { return Ok(usual) };
 
-        let exclude = |synced: &SyncedState, coins: &[OwnedCoin]| -> Result<Vec<OutPoint>, WalletError> {
-            let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-            synced
-                .review()
-                .coins_that_exclude(synced.book().order(earlier)?, &coins)
-                .map_err(|error| synced.with_reference(error))
-        };
-        if exclude(synced, &usual.payment.spent).is_ok() {
+        let spent: Vec<OutPoint> = usual.payment.spent.iter().map(|coin| coin.outpoint).collect();
+        if synced.review().coins_that_exclude(synced.book().order(earlier)?, &spent).is_ok() {
             return Ok(usual);
         }
 
         let all = [&request.must_spend, coins].concat();
-        synced.learn_ancestors(&online.wallet, &mut online.nodes, &all)?;
-        let needed = exclude(synced, &all)?;
-
+        let needed = synced.find_conflicting_coins(online.wallet.ledger(), &mut online.nodes, earlier, &all)?;
         let (needed, others): (Vec<_>, Vec<_>) =
             coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
         request.must_spend.extend(needed);
