@@ -24,6 +24,7 @@
 //! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
 //! | `coins` | the coins that a payment may spend |
 //! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
+//! | [`planner`] | coin selection for a payment that must conflict with earlier ones |
 //! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
 //! | [`replacement`] | plans the transaction that replaces it (RBF) |
 //! | [`removal`] | the later payments that a replacement removes, and a way to pay more that removes none |
@@ -38,6 +39,7 @@ mod lookup;
 mod notes;
 pub mod partial;
 pub mod payment_request;
+pub mod planner;
 pub mod pricing;
 pub mod removal;
 pub mod replacement;

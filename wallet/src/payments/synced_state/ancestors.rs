@@ -4,12 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Height;
 
 use super::SyncedState;
 use crate::ledger::{Ledger, OwnedCoin};
-use crate::orders::{Book, Event, OrderId, Place, Stored, View};
+use crate::orders::{Book, Event, Place, Stored, View};
 use crate::payments::Result;
 use crate::payments::lookup::{MAX_READ, fetch};
 use crate::sources::{Nodes, NodesError};
@@ -18,7 +17,7 @@ use crate::sources::{Nodes, NodesError};
 const MAX_BYTES: usize = 100_000;
 
 #[derive(Default)]
-pub(super) struct Ancestors {
+pub(in crate::payments) struct Ancestors {
     transactions: Vec<Stored>,
     places: BTreeMap<Txid, Place>,
 }
@@ -32,25 +31,14 @@ impl Ancestors {
 }
 
 impl SyncedState {
-    /// Chooses among `coins` some that make a new transaction conflict with the payments of an order.
-    pub fn find_conflicting_coins(
+    /// The ancestors that are not final, and that the book lacks: first the wallet's own, then the nearest of the others.
+    /// Light mode knows only its own.
+    pub(in crate::payments) fn fetch_ancestors(
         &self,
         ledger: &Ledger,
         nodes: &mut Nodes,
-        order: OrderId,
         coins: &[OwnedCoin],
-    ) -> Result<Vec<OutPoint>> {
-        let mut book = self.book.clone();
-        let mut view = self.view.clone();
-        self.fetch_ancestors(ledger, nodes, coins)?.add_to(&mut book, &mut view)?;
-
-        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        book.review(&view).coins_that_exclude(book.order(order)?, &coins).map_err(|error| self.with_reference(error))
-    }
-
-    /// The ancestors that are not final, and that the book lacks: first the wallet's own, then the nearest of the others.
-    /// Light mode knows only its own.
-    pub(super) fn fetch_ancestors(&self, ledger: &Ledger, nodes: &mut Nodes, coins: &[OwnedCoin]) -> Result<Ancestors> {
+    ) -> Result<Ancestors> {
         let tip = self.snapshot.height;
         let records = self.snapshot.waiting.iter().map(|record| (record.txid, record.height));
         let mut own: BTreeMap<Txid, Option<Height>> =

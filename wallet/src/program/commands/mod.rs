@@ -16,6 +16,7 @@ mod confirming;
 mod contract;
 pub mod create;
 pub mod fee_bumping;
+mod finished;
 pub mod history;
 pub mod messages;
 pub mod names;

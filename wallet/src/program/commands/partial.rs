@@ -1,7 +1,5 @@
-//! `wallet partial`: transactions that several people sign on several machines. `wallet broadcast` sends these and others, which were made some time ago. Another
-//! payment may spend the same coins by now (a double spend). Nodes keep only one of the two: the one that pays the higher fee.
+//! `wallet partial`: transactions that several people sign on several machines. `wallet broadcast` reads these and finished ones.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -9,37 +7,34 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
-use tally_primitives::address::Address;
 use tally_primitives::encode;
-use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::text::hex_digits;
-use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
+use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
-use tally_rpc::address::AddressUtxo;
 
-use super::paying::{fee_parts, warn_of_drops};
+use super::finished::{Replacement, send_foreign, send_from};
+use super::paying::fee_parts;
 use super::{Printed, sent_in};
 use crate::files::replace::{check_place, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
-use crate::ledger::{OwnedCoin, Snapshot};
-use crate::orders::{Answer, Command};
+use crate::ledger::OwnedCoin;
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::removal::Removal;
-use crate::payments::{Funds, OnlineWallet, WaitingError, Wallet, WalletError, list_txids};
+use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
 use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
 use crate::program::{Context, ProgramError, Result, prompt};
-use crate::sources::{Nodes, Scope, coins_at};
+use crate::sources::Scope;
 
 #[derive(Debug, Subcommand)]
 pub enum PartialCommand {
@@ -139,13 +134,6 @@ pub struct BroadcastPartial {
     pub finalise: FinalisePartial,
     #[command(flatten)]
     pub replacement: Replacement,
-}
-
-#[derive(Clone, Copy, Debug, Args)]
-pub struct Replacement {
-    /// Replace an unconfirmed transaction that spends the same coins: its recipient gets nothing
-    #[arg(long)]
-    pub replace: bool,
 }
 
 /// The longest file that is read, including the rest of a mail.
@@ -399,134 +387,6 @@ pub struct Broadcast {
     pub transaction: String,
     #[command(flatten)]
     pub replacement: Replacement,
-}
-
-/// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of the
-/// wallet, it gets an order like every payment.
-fn send_from(
-    context: &Context,
-    mut online: OnlineWallet,
-    transaction: &Transaction,
-    replacement: Replacement,
-) -> Result<()> {
-    let sync_options = context.sync_options(Scope::Coins);
-    if is_payer(&mut online.wallet, transaction)? {
-        return send_own(context, &mut online, transaction, replacement);
-    }
-
-    let sent = send_foreign(context, &online.wallet.params, &mut online.nodes, transaction, replacement);
-    // Peers also refuse a confirmed transaction. If it pays this wallet, a sync finds it.
-    let is_confirmed = matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
-        && online.sync(sync_options).is_ok_and(|synced| synced.is_confirmed(&online.wallet, &transaction.txid()));
-    if is_confirmed { Ok(()) } else { Ok(sent?) }
-}
-
-fn send_own(
-    context: &Context,
-    online: &mut OnlineWallet,
-    transaction: &Transaction,
-    replacement: Replacement,
-) -> Result<()> {
-    let synced = &mut online.lock_and_sync(context.sync_options(Scope::Coins))?;
-    if synced.is_confirmed(&online.wallet, &transaction.txid()) {
-        return Ok(());
-    }
-    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&synced.snapshot), transaction)?;
-    allow(&replaced, replacement)?;
-
-    let mut displaces = Vec::new();
-    for txid in &replaced {
-        let old = synced.book().graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
-        displaces.push(synced.import(&old, online.wallet.terms_of(&old), Answer::Accepted)?);
-    }
-
-    let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
-    let removal = Removal::find(online, synced, &replaced, &coins)?;
-
-    let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
-    let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    warn_of_drops(context, synced, &removal, &replaced)?;
-    synced.send_out(online, outgoing)?;
-    note_replaced(context, transaction, &replaced);
-    Ok(())
-}
-
-/// Sends a transaction that belongs to no order.
-fn send_foreign(
-    context: &Context,
-    params: &Params,
-    nodes: &mut Nodes,
-    transaction: &Transaction,
-    replacement: Replacement,
-) -> Result<(), WalletError> {
-    let replaced = find_replaced(params, nodes, None, transaction)?;
-    allow(&replaced, replacement)?;
-
-    nodes.submit(transaction)?;
-    note_replaced(context, transaction, &replaced);
-    Ok(())
-}
-
-fn note_replaced(context: &Context, transaction: &Transaction, replaced: &[Txid]) {
-    if !replaced.is_empty() {
-        context.notices.note(format_args!("{} replaces {}", transaction.txid(), list_txids(replaced)));
-    }
-}
-
-/// Whether a transaction spends coins of this wallet, or of a policy that it takes part in.
-fn is_payer(wallet: &mut Wallet, transaction: &Transaction) -> Result<bool, WalletError> {
-    for lock in spent_locks(transaction) {
-        if wallet.file.state().policies.contains_key(&lock) || wallet.path_of(&lock)?.is_some() {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-fn spent_locks(transaction: &Transaction) -> BTreeSet<LockHash> {
-    transaction.inputs.iter().map(|input| input.witness.policy.hash()).collect()
-}
-
-fn allow(replaced: &[Txid], replacement: Replacement) -> Result<(), WaitingError> {
-    match replaced.is_empty() || replacement.replace {
-        true => Ok(()),
-        false => Err(WaitingError::Replaces { payments: replaced.to_vec() }),
-    }
-}
-
-/// Finds the unconfirmed payments that spend the same coins: those that a node knows, and those that the wallet will send again.
-fn find_replaced(
-    params: &Params,
-    nodes: &mut Nodes,
-    payer: Option<&Snapshot>,
-    transaction: &Transaction,
-) -> Result<Vec<Txid>, WalletError> {
-    let spent: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
-    let mut found = BTreeSet::new();
-    if let Some(snapshot) = payer {
-        let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
-        found.extend(coins.filter_map(|coin| coin.spent_by));
-        found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
-    }
-    let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
-    found.extend(coins_of(params, nodes, transaction)?.into_iter().filter(is_spent).filter_map(|coin| coin.spent_by));
-    // The transaction itself may be in the mempool already.
-    found.remove(&transaction.txid());
-    Ok(found.into_iter().collect())
-}
-
-/// The coins at the addresses that a transaction spends from. Light mode finds none: it looks at the wallet's own addresses only.
-fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Result<Vec<AddressUtxo>, WalletError> {
-    let address = |lock| Address::new(params.address_prefix.clone(), lock);
-    let addresses: Vec<Address> = spent_locks(transaction).into_iter().map(address).collect();
-    if addresses.is_empty() {
-        return Ok(Vec::new());
-    }
-    match coins_at(nodes, &addresses) {
-        Ok(answer) => Ok(answer.utxos),
-        Err(error) if error.needs_node() => Ok(Vec::new()),
-        Err(error) => Err(error.into()),
-    }
 }
 
 pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {

@@ -12,10 +12,11 @@ use tally_primitives::units::Amount;
 use super::Instruction;
 use super::order::UnpaidOrder;
 use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef};
+use crate::orders::CoinChoice;
 use crate::payments::plan::{Payment, Request};
+use crate::payments::planner::Planner;
 use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
-use crate::payments::{OnlineWallet, SpendableCoins, SyncedState, Wallet, WalletError, history, why_not_spendable};
+use crate::payments::{SpendableCoins, SyncedState, Wallet, history, why_not_spendable};
 use crate::program::Result;
 use crate::program::commands::paying::{Draft, Session, describe};
 use crate::program::options::FeeOptions;
@@ -66,11 +67,11 @@ pub(super) fn select_coins(
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let mut planner = Planner { online, synced, pricing };
+    let mut planner = Planner { synced, ledger: online.wallet.ledger(), nodes: &mut online.nodes, pricing };
     let priced = match agreement.as_ref().zip(reference) {
         Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
         None => planner
-            .plan_conflicting(order.earlier(), target, &spendable.coins)
+            .plan_conflicting(order.earlier().as_slice(), target, &spendable.coins)
             .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
     };
     warn_if_held_back(context, &mut online.nodes, &priced);
@@ -118,64 +119,6 @@ fn take_named(
         spendable.withheld = Default::default();
     }
     Ok(coins)
-}
-
-struct Planner<'a> {
-    online: &'a mut OnlineWallet,
-    synced: &'a SyncedState,
-    pricing: Pricing,
-}
-
-impl Planner<'_> {
-    /// Plans an attempt that spends the agreed coins, as far as the wallet still has them.
-    fn plan_within(
-        &mut self,
-        order: OrderRef,
-        agreement: &Agreement,
-        mut request: Request,
-        coins: &[OwnedCoin],
-    ) -> Result<PricedPayment, WalletError> {
-        let refusal = |problem| WalletError::BeyondAgreement { order, problem };
-        if agreement.is_lost() {
-            return Err(refusal("an earlier version of the wallet has not kept them"));
-        }
-
-        request.must_spend = coins.iter().filter(|coin| agreement.includes(&coin.outpoint)).cloned().collect();
-        let outpoints: Vec<OutPoint> = request.must_spend.iter().map(|coin| coin.outpoint).collect();
-        if outpoints.len() < agreement.min_coins() {
-            return Err(refusal("one that it needs is spent, frozen or missing"));
-        }
-        if !agreement.allows(&outpoints, sum(&request.must_spend)) {
-            return Err(refusal("a larger coin has replaced one of them"));
-        }
-
-        let planned = self.plan_conflicting(Some(order.id()), request, &[]);
-        planned.map_err(|error| if error.lacks_funds() { refusal("they are not enough now") } else { error })
-    }
-
-    /// If the usual choice of coins does not conflict with the earlier order, some coins are prescribed.
-    fn plan_conflicting(
-        &mut self,
-        earlier: Option<OrderId>,
-        mut request: Request,
-        coins: &[OwnedCoin],
-    ) -> Result<PricedPayment, WalletError> {
-        let Planner { online, synced, pricing } = self;
-        let usual = pricing.plan(&mut online.nodes, &request, coins)?;
-        let Some(earlier) = earlier else { return Ok(usual) };
-
-        let spent: Vec<OutPoint> = usual.payment.spent.iter().map(|coin| coin.outpoint).collect();
-        if synced.review().coins_that_exclude(synced.book().order(earlier)?, &spent).is_ok() {
-            return Ok(usual);
-        }
-
-        let all = [&request.must_spend, coins].concat();
-        let needed = synced.find_conflicting_coins(online.wallet.ledger(), &mut online.nodes, earlier, &all)?;
-        let (needed, others): (Vec<_>, Vec<_>) =
-            coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
-        request.must_spend.extend(needed);
-        pricing.plan(&mut online.nodes, &request, &others)
-    }
 }
 
 /// The change address of an unsigned attempt. With it, the command prints the same transaction again.
