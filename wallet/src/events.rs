@@ -108,6 +108,10 @@ pub enum Loss {
         by: Txid,
     },
     LeftMempool,
+    /// The wallet has signed or seen this transaction of its own, which would cancel it.
+    OnHold {
+        rival: Txid,
+    },
     /// It spends from a transaction that the wallet does not send again.
     ParentWithheld,
     CoinMissing,
@@ -237,6 +241,11 @@ pub enum FileEvent {
     /// The wallet file does not know that a node has refused this transaction.
     RefusalNotSaved {
         txid: Txid,
+        reason: String,
+    },
+    /// The wallet file does not know that the owner has signed a transaction that would cancel these payments.
+    HoldNotSaved {
+        payments: Vec<Txid>,
         reason: String,
     },
     /// The wallet file does not know that the rest of a batch was never sent.

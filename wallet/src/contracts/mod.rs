@@ -145,7 +145,7 @@ impl OnlineWallet {
             Fate::Blocked { by: Some(by) } => Some(Setback::Cancelling(by)),
             Fate::Blocked { by: None } | Fate::Held if is_over => Some(Setback::Cancelled),
             Fate::Blocked { by: None } => Some(Setback::Lost),
-            Fate::Held => None,
+            Fate::Held => synced.book().held_by(&txid).map(Setback::Cancelling),
         })
     }
 

@@ -29,7 +29,7 @@ use crate::keys::{Backup, KeySource, Words, hide_in_debug, words};
 use crate::ledger::{ChangeSet, State};
 
 /// How long a change waits for another process that holds the file.
-const LOCK_PATIENCE: Duration = Duration::from_secs(5);
+pub const LOCK_PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {

@@ -53,6 +53,6 @@ pub use error::{NextStep, Result, WaitingError, WalletError};
 pub use lists::{few, list_txids};
 pub use notes::note_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
-pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders};
+pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders, note_signature};
 pub use tally_wallet_core::{plan, selection};
 pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy};

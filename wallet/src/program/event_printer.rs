@@ -14,7 +14,7 @@ use crate::events::{
 };
 use crate::ledger::GAP_LIMIT;
 use crate::orders::BlindSpot;
-use crate::payments::POLICY_GAP;
+use crate::payments::{POLICY_GAP, list_txids};
 
 /// The pause between two drawings of light mode's progress bar.
 const BAR_PAUSE: Duration = Duration::from_millis(100);
@@ -103,6 +103,9 @@ impl EventPrinter {
         let what = match cause {
             Loss::DoubleSpent { by } => format!("has lost its coins to another transaction, {by}"),
             Loss::LeftMempool => "has left the mempool".to_owned(),
+            Loss::OnHold { rival } => {
+                format!("is not sent again, because another transaction of yours, {rival}, would cancel it")
+            }
             Loss::ParentWithheld => {
                 "is lost: it spends from a transaction that this wallet does not send again".to_owned()
             }
@@ -187,6 +190,10 @@ impl EventPrinter {
             FileEvent::RefusalNotSaved { txid, reason } => {
                 notices.warning(format_args!("the next command may send payment {txid} again: {reason}"));
             }
+            FileEvent::HoldNotSaved { payments, reason } => notices.warning(format_args!(
+                "this wallet may send {} again, although this transaction takes its coins: {reason}",
+                list_txids(&payments)
+            )),
             FileEvent::BatchEndNotSaved { reason } => {
                 notices.warning(format_args!("the next command may send the remaining transactions: {reason}"));
             }

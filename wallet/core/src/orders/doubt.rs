@@ -91,6 +91,7 @@ impl Review<'_> {
             }
             Fate::Unsent => None,
             Fate::Blocked { by: Some(rival) } if !self.view.has(&rival) => None,
+            Fate::Held if self.has_untold_hold(&attempt.txid) => Some(StatusChange::Gone(attempt.txid)),
             Fate::Blocked { .. } | Fate::Held => attempt.is_expected().then_some(StatusChange::Gone(attempt.txid)),
         };
         self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()
@@ -198,6 +199,11 @@ impl Book {
             let stage = if matches!(change, StatusChange::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
             self.set_stage(&change.txid(), stage);
 
+            if self.holds.contains_key(&change.txid()) {
+                let is_told = self.review(view).fate(change.txid()) == Fate::Held;
+                self.holds.entry(change.txid()).and_modify(|hold| hold.is_told = is_told);
+            }
+
             if let Some(id) = self.order_with(&change.txid()).map(Order::id) {
                 self.note_status_told(view, id);
             }
@@ -239,6 +245,12 @@ impl Book {
         let Ok(order) = self.order_mut(id) else { return };
         for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
             attempt.stage = if view.has(&attempt.txid) { Stage::Accepted } else { Stage::Gone };
+        }
+
+        // The owner has asked for this payment again, and knows that a block has it.
+        let payments: Vec<Txid> = order.payments().map(|attempt| attempt.txid).collect();
+        if payments.iter().any(|txid| view.is_confirmed(txid)) {
+            self.holds.retain(|txid, _| !payments.contains(txid));
         }
     }
 

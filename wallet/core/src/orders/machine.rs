@@ -291,6 +291,7 @@ impl Book {
         }
         self.put(order);
         self.graph.extend([signed.stored]);
+        self.holds.remove(&txid);
         self.doubt_dropped(view, txid);
 
         if signed.is_draft || waits_for_contract {
@@ -299,12 +300,13 @@ impl Book {
         Ok(vec![Effect::Store, Effect::Send(sending)])
     }
 
-    /// A child that pays for a refused parent (CPFP) leaves together with it. Returns their orders as they were.
+    /// A child that pays for a paused parent (CPFP) leaves together with it. Returns their orders as they were.
     fn resume_parents(&mut self, view: &View, child: &Transaction) -> Vec<Order> {
         let is_refused = |attempt: &Attempt| attempt.stage == Stage::Refused && !attempt.is_withdrawn;
         let mut before = Vec::new();
 
         for parent in child.inputs.iter().map(|input| input.outpoint.txid).filter(|parent| !view.has(parent)) {
+            self.holds.remove(&parent);
             if let Some(order) = self.order_with(&parent).filter(|order| order.attempt(&parent).is_some_and(is_refused))
             {
                 before.push(order.clone());

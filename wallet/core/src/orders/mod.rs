@@ -19,6 +19,7 @@
 //! | `reference.rs` | how does advice name an order? |
 //! | `agreement.rs` | which coins may another attempt spend? |
 //! | `substitutes.rs` | has the owner paid in another way? |
+//! | `holds.rs` | has a co-signer or a copy of the wallet cancelled it? |
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
@@ -31,6 +32,7 @@ mod commands;
 mod deprecated;
 mod doubt;
 mod graph;
+mod holds;
 mod machine;
 mod receipts;
 mod reference;
@@ -78,6 +80,8 @@ pub struct Book {
     /// Transactions of the wallet, each with the orders that began while it was known and not final.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     earlier_payments: BTreeMap<Txid, RangeInclusive<OrderId>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    holds: BTreeMap<Txid, holds::Hold>,
     outcomes: receipts::Outcomes,
     highest_tip: Option<Height>,
 }

@@ -245,5 +245,6 @@ impl Book {
         needed.extend(open);
         needed.sort_unstable();
         self.graph.0.retain(|txid, _| needed.binary_search(txid).is_ok());
+        self.holds.retain(|txid, _| self.graph.contains(txid));
     }
 }

@@ -95,7 +95,7 @@ pub enum Status {
     Unsent,
     /// Somebody else must sign the payment.
     Unsigned,
-    /// A node has refused the payment, so the wallet does not send it again. It may still confirm.
+    /// A node has refused the payment, or it is on hold, so the wallet does not send it again. It may still confirm.
     Paused,
     /// Another transaction has its coins, or they are missing. It may still confirm.
     Blocked,
@@ -176,7 +176,8 @@ impl Book {
         let present = self.graph.spends(&there);
         let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
         let mut review = Review { book: self, view, present, planned, planned_spends };
-        let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid).collect();
+        let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid);
+        let held = held.chain(self.holds.keys().copied()).collect();
 
         // If orders conflict, the one that is planned first gets the coins. A lost payment must not undo what the owner
         // has decided since, so it waits for the last round.
@@ -187,6 +188,24 @@ impl Book {
         }
         review.plan_ancestors(&held);
         review
+    }
+
+    /// The recipient who pays the fee must get as much as from an attempt, or all that its coins leave.
+    pub(super) fn pays_in_full(&self, order: &Order, new: &Transaction) -> bool {
+        let terms = &order.terms;
+        let max_to = terms.max_to().or_else(|| order.payments().find_map(|attempt| attempt.max_to));
+        let share =
+            |of: &Transaction| of.outputs.iter().filter(|paid| Some(paid.lock) == max_to).map(|paid| paid.value).max();
+
+        let coins = inputs(new);
+        let has_change = new.outputs.iter().any(|output| !terms.pays(&output.lock));
+        let is_as_good = |old: &Transaction| {
+            share(new) >= share(old) || !has_change && inputs(old).iter().all(|coin| coins.contains(coin))
+        };
+
+        !terms.recipients.is_empty()
+            && terms.are_covered_by(new, max_to)
+            && order.payments().filter_map(|attempt| self.graph.get(&attempt.txid)).any(is_as_good)
     }
 }
 
@@ -289,31 +308,13 @@ impl<'a> Review<'a> {
         };
         let fits = |order: &&Order| {
             order.attempts.iter().any(shares_coin)
-                && self.pays_in_full(order, transaction)
+                && self.book.pays_in_full(order, transaction)
                 && !order.attempts.iter().any(descends)
                 && self.coins_that_exclude(order, &coins).is_ok()
         };
 
         let candidates = self.book.orders.iter().filter(fits);
         candidates.min_by_key(|order| !order.terms.are_met_by(transaction, None)).map(Order::id)
-    }
-
-    /// The recipient who pays the fee must get as much as from an attempt, or all that its coins leave.
-    fn pays_in_full(&self, order: &Order, new: &Transaction) -> bool {
-        let terms = &order.terms;
-        let max_to = terms.max_to().or_else(|| order.payments().find_map(|attempt| attempt.max_to));
-        let share =
-            |of: &Transaction| of.outputs.iter().filter(|paid| Some(paid.lock) == max_to).map(|paid| paid.value).max();
-
-        let coins = inputs(new);
-        let has_change = new.outputs.iter().any(|output| !terms.pays(&output.lock));
-        let is_as_good = |old: &Transaction| {
-            share(new) >= share(old) || !has_change && inputs(old).iter().all(|coin| coins.contains(coin))
-        };
-
-        !terms.recipients.is_empty()
-            && terms.are_covered_by(new, max_to)
-            && order.payments().filter_map(|attempt| self.book.graph.get(&attempt.txid)).any(is_as_good)
     }
 
     /// A transaction of the wallet that has taken the order's coins, and pays only a part of it.
@@ -410,6 +411,7 @@ impl<'a> Review<'a> {
                 Status::Unsigned
             }
             (_, Some(newest)) if newest.is_held() && newest.stage != Stage::Draft => Status::Paused,
+            (_, Some(newest)) if self.book.is_on_hold(order) && self.fate(newest.txid) == Fate::Held => Status::Paused,
             _ => Status::Blocked,
         }
     }

@@ -6,13 +6,14 @@ use std::mem;
 use std::ops::Deref;
 use std::time::Duration;
 
+use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::Transaction;
 
 use super::{SyncedState, observe};
 use crate::events::FileEvent;
 use crate::files::archive::PART_SIZE;
 use crate::files::replace::FileLock;
-use crate::files::wallet_file::{FileError, WalletFile};
+use crate::files::wallet_file::{FileError, LOCK_PATIENCE, WalletFile};
 use crate::ledger::{ChangeSet, OldPayments};
 use crate::orders::{Answer, Book, Effect, Event, Order, OrderError, OrderId, Receipt, Terms};
 use crate::payments::{Result, Wallet};
@@ -144,4 +145,21 @@ pub fn change_stored_orders(
 ) -> Result<(), FileError> {
     let lock = file.lock_within(patience)?;
     file.commit(&lock, |state| change(&mut state.book))
+}
+
+/// Call this before a signature leaves the wallet, so that no sync sends a payment again that the transaction cancels.
+/// Signing needs no writable file, so a failure is only reported.
+pub fn note_signature(wallet: &mut Wallet, signed: &Transaction) {
+    // Other commands may have paid while the owner read the question.
+    let _ = wallet.file.refresh();
+    let policies = wallet.file.state().policies.clone();
+    let is_own = |lock: &LockHash| wallet.chain.addresses.contains(lock) || policies.contains_key(lock);
+    let hold = |book: &mut Book| book.hold_payments_against(signed, &is_own);
+
+    let payments = hold(&mut wallet.file.state().book.clone());
+    if !payments.is_empty()
+        && let Err(error) = change_stored_orders(&mut wallet.file, LOCK_PATIENCE, |book| drop(hold(book)))
+    {
+        wallet.events.emit(FileEvent::HoldNotSaved { payments, reason: error.to_string() });
+    }
 }

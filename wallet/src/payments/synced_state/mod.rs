@@ -24,7 +24,7 @@ use crate::orders::{BlindSpot, Book, Order, OrderError, OrderId, OrderRef, Revie
 
 pub(super) use broadcast::Refusals;
 pub use broadcast::{Outgoing, StoredAttempt};
-pub use locked::{LockedState, change_stored_orders};
+pub use locked::{LockedState, change_stored_orders, note_signature};
 pub(super) use observe::observe;
 
 /// A wallet's coins and orders, as of one sync. Its orders can only be read.

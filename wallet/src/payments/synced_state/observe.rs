@@ -38,6 +38,7 @@ pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Re
 
     book.note_tip(wallet.chain.tips.highest_tip());
     book.handle(&mut view, Event::Viewed(facts))?;
+    book.hold_double_spent(&view, &|lock| wallet.is_mine_or_policy(lock));
 
     let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
     let earlier_doubts = book.doubts();

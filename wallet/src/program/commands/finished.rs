@@ -11,10 +11,9 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
 
 use super::paying::warn_of_drops;
-use crate::ledger::Snapshot;
-use crate::orders::{Answer, Command};
+use crate::orders::{Answer, Command, Fate};
 use crate::payments::removal::Removal;
-use crate::payments::{OnlineWallet, WaitingError, Wallet, WalletError, list_txids};
+use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, Scope, coins_at};
 
@@ -55,7 +54,7 @@ fn send_own(
     if synced.is_confirmed(&online.wallet, &transaction.txid()) {
         return Ok(());
     }
-    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(&synced.snapshot), transaction)?;
+    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(synced), transaction)?;
     allow(&replaced, replacement)?;
 
     let mut displaces = Vec::new();
@@ -118,19 +117,29 @@ fn allow(replaced: &[Txid], replacement: Replacement) -> Result<(), WaitingError
     }
 }
 
-/// Finds the unconfirmed payments that spend the same coins: those that a node knows, and those that the wallet will send again.
+/// Finds the unconfirmed payments that spend the same coins: those that a node knows, those that the wallet will
+/// send again, and those that are on hold because of this transaction.
 fn find_replaced(
     params: &Params,
     nodes: &mut Nodes,
-    payer: Option<&Snapshot>,
+    payer: Option<&SyncedState>,
     transaction: &Transaction,
 ) -> Result<Vec<Txid>, WalletError> {
     let spent: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
     let mut found = BTreeSet::new();
-    if let Some(snapshot) = payer {
+    if let Some(synced) = payer {
+        let snapshot = &synced.snapshot;
         let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
         found.extend(coins.filter_map(|coin| coin.spent_by));
         found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
+
+        let book = synced.book();
+        let review = synced.review();
+        let newest =
+            book.orders().iter().filter(|order| !order.is_cancelled()).filter_map(|order| order.payments().last());
+        let is_on_hold =
+            |txid: &Txid| book.held_by(txid) == Some(transaction.txid()) && review.fate(*txid) == Fate::Held;
+        found.extend(newest.map(|attempt| attempt.txid).filter(is_on_hold));
     }
     let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
     found.extend(coins_of(params, nodes, transaction)?.into_iter().filter(is_spent).filter_map(|coin| coin.spent_by));

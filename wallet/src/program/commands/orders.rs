@@ -28,13 +28,15 @@ Statuses:
   pending     the mempool has it
   unsent      the node lacks it, and the wallet sends it again
   unsigned    somebody else must sign it
-  paused      a node has refused it; it may still confirm
+  paused      a node has refused it, or a signer or copy has cancelled it; it may still confirm
   blocked     another transaction has its coins, or they are missing; it may still confirm
   failed      it cannot confirm
   cancelling  you have cancelled it; it may still confirm
   cancelled   you have cancelled it, and it cannot confirm
   abandoned   you have ended it; it may still confirm
-  unknown     this wallet cannot tell; light mode does not see the coins of policies")]
+  unknown     this wallet cannot tell; light mode does not see the coins of policies
+
+If an order is in doubt, an equal `send` may mean that order.")]
 pub struct OrdersArgs {
     /// Show only the order with this purpose (idempotency key). The list is empty if there is none
     #[arg(long, value_name = "TEXT")]
@@ -203,7 +205,7 @@ fn text(orders: &[ShownOrder]) -> String {
         [
             text_or(&order.order, "-"),
             text_or(&order.time, "-"),
-            order.status.to_string(),
+            format!("{}{}", order.status, if order.in_doubt { ", in doubt" } else { "" }),
             amount,
             few(&names, 2),
             order.txid.to_string(),

@@ -27,7 +27,7 @@ use crate::ledger::OwnedCoin;
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, Wallet, WalletError};
+use crate::payments::{Funds, OnlineWallet, Wallet, WalletError, note_signature};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
@@ -341,6 +341,8 @@ fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
         }
     }
     wallet.sign_partial(&mut partial)?;
+    note_signature(&mut wallet, &partial.unsigned());
+
     let signed = Written::seen(context, &mut wallet, &partial, None)?;
     Written { is_known: true, ..signed }.to(&options.output, &partial)
 }

@@ -1,0 +1,85 @@
+//! A co-signer or another copy of the wallet can cancel a payment, and this book has no attempt for that. If the node
+//! then forgot the cancellation, the wallet would send the payment again.
+//!
+//! So a payment is *on hold* once the wallet has signed or seen a transaction of its own that takes the payment's coins
+//! and does not pay it. That may also be an accident, so the order is not cancelled: its owner retries or cancels it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::{OutPoint, Transaction};
+
+use super::{Book, Order, Review, Status, View};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Hold {
+    rival: Txid,
+    /// Whether a command has said that only the hold keeps the payment from being sent.
+    pub is_told: bool,
+}
+
+impl Book {
+    /// The transaction because of which this one is on hold.
+    #[doc(hidden)]
+    pub fn held_by(&self, txid: &Txid) -> Option<Txid> {
+        self.holds.get(txid).map(|hold| hold.rival)
+    }
+
+    pub(super) fn is_on_hold(&self, order: &Order) -> bool {
+        order.payments().next_back().is_some_and(|newest| self.holds.contains_key(&newest.txid))
+    }
+
+    /// Calls [`Book::hold_payments_against`] for the double spends that a node has.
+    #[doc(hidden)]
+    pub fn hold_double_spent(&mut self, view: &View, is_own: &dyn Fn(&LockHash) -> bool) {
+        for txid in self.review(view).strangers_that_conflict() {
+            if let Some(rival) = self.graph.get(&txid).cloned() {
+                self.hold_payments_against(&rival, is_own);
+            }
+        }
+    }
+
+    /// Puts the payments on hold that `rival` would cancel, and returns them. `is_own` recognises the addresses of the
+    /// wallet and of its policies.
+    #[doc(hidden)]
+    pub fn hold_payments_against(&mut self, rival: &Transaction, is_own: &dyn Fn(&LockHash) -> bool) -> Vec<Txid> {
+        let hold = Hold { rival: rival.txid(), is_told: false };
+        // The owner has decided about each attempt, and about what it replaces.
+        if self.order_with(&hold.rival).is_some() {
+            return Vec::new();
+        }
+
+        let own_inputs = rival.inputs.iter().filter(|input| is_own(&input.witness.policy.hash()));
+        let coins: BTreeSet<OutPoint> = own_inputs.map(|input| input.outpoint).collect();
+        let is_cancelled = |txid: &Txid| {
+            self.graph.inputs(txid).any(|coin| coins.contains(&coin)) && self.leaves_unpaid(rival, txid, is_own)
+        };
+        let free = self.graph.0.keys().copied().filter(|txid| !self.holds.contains_key(txid));
+        let cancelled: Vec<Txid> = free.filter(is_cancelled).collect();
+
+        self.holds.extend(cancelled.iter().map(|txid| (*txid, hold)));
+        cancelled
+    }
+
+    /// Whether the wallet may send a stored transaction by itself, and `rival` does not pay its recipients.
+    fn leaves_unpaid(&self, rival: &Transaction, txid: &Txid, is_own: &dyn Fn(&LockHash) -> bool) -> bool {
+        let Some(order) = self.order_with(txid) else {
+            // Another copy has made this ancestor of an attempt.
+            let mut outputs = self.graph.get(txid).into_iter().flat_map(|ancestor| &ancestor.outputs);
+            return outputs.any(|output| !is_own(&output.lock) && !rival.outputs.contains(output));
+        };
+
+        order.payments().any(|attempt| attempt.txid == *txid && !attempt.is_held())
+            && !order.terms.recipients.is_empty()
+            && !self.pays_in_full(order, rival)
+    }
+}
+
+impl Review<'_> {
+    /// Whether a hold has paused the order of this payment, and its owner does not know that.
+    pub(super) fn has_untold_hold(&self, txid: &Txid) -> bool {
+        let is_paused = |order: &Order| self.status(order) == Status::Paused;
+        self.book.holds.get(txid).is_some_and(|hold| !hold.is_told) && self.book.order_with(txid).is_some_and(is_paused)
+    }
+}
