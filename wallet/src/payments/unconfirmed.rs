@@ -1,5 +1,7 @@
 //! An unconfirmed payment, from this wallet or to it, and what a replacement (RBF) or a child (CPFP) must know about it.
 
+use std::collections::BTreeSet;
+
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
@@ -143,6 +145,37 @@ impl WaitingPayment {
             None => WaitingError::NothingForUs { txid: self.txid },
         })
     }
+}
+
+pub struct SpedUpPayment {
+    pub txid: Txid,
+    /// Whether it spends coins of this wallet or of its policies.
+    pub is_own: bool,
+}
+
+/// The unconfirmed payments that `child` spends from, directly or through other transfers within the wallet. Empty
+/// unless it is such a transfer itself.
+pub fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<SpedUpPayment>> {
+    let OnlineWallet { wallet, nodes } = online;
+    let mut waiting: BTreeSet<Txid> = synced.snapshot.waiting.iter().map(|record| record.txid).collect();
+    waiting.extend(synced.review().unsent());
+
+    let mut payments = Vec::new();
+    let mut open = vec![child];
+    while let Some(txid) = open.pop() {
+        let Some(Transaction { inputs, outputs, .. }) = synced.stored_or_fetched(nodes, &txid)? else { continue };
+        // A cancellation pays only the wallet too, but its order has recipients.
+        let order = synced.book().order_with(&txid).filter(|order| wallet.pays_others(order.terms()));
+        let mut locks = inputs.iter().map(lock_of).chain(outputs.iter().map(|output| output.lock));
+
+        if order.is_none() && locks.all(|lock| wallet.is_mine(&lock)) {
+            open.extend(inputs.iter().map(|input| input.outpoint.txid).filter(|parent| waiting.remove(parent)));
+        } else if txid != child && order.is_none_or(|order| order.payments().any(|paid| paid.txid == txid)) {
+            let is_own = inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)));
+            payments.push(SpedUpPayment { txid, is_own });
+        }
+    }
+    Ok(payments)
 }
 
 /// The coin that a child (CPFP) spends, among the outputs of its parent.

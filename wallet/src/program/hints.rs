@@ -86,6 +86,18 @@ impl ProgramError {
                 format!("sign and broadcast it, and then wait with {}", quoted(RetryAndWait(*order)))
             }
             ProgramError::EndedUnpaid { .. } => "a payment after all needs a new order".to_owned(),
+            ProgramError::MayPayTwice { order } => format!(
+                "try again when a block has the cancellation. For a second payment, which may confirm together with \
+                 the first, end the order with {}, and repeat this command",
+                quoted(Abandon(*order))
+            ),
+            ProgramError::PaidAfterAll { order } => format!(
+                "{} shows that payment, and pays nothing. For a second payment, repeat this command afterwards",
+                quoted(Retry(*order))
+            ),
+            ProgramError::Remade { new, is_confirmed: false } => {
+                format!("{} cancels the new payment", quoted(Cancel(ShownTxid::Whole(*new))))
+            }
             ProgramError::NoFreeOutput { instead: Some(remedy), .. } => {
                 let command = match *remedy {
                     Remedy::Bump(txid) => AdvisedCommand::Bump(ShownTxid::Whole(txid)),

@@ -50,6 +50,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, Args, CommandFactory};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
+use tally_primitives::hash::Txid;
 use tally_primitives::names::Name;
 use tally_primitives::printable::one_line;
 use tally_process::system::forbid_core_dumps;
@@ -287,6 +288,17 @@ pub enum ProgramError {
     EndedUnpaid { order: OrderId, status: Status },
     #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
     OutcomeLost { order: OrderId },
+    /// `partial create` cannot conflict with an equal payment that is being cancelled.
+    #[error(
+        "order {} pays the same and is being cancelled, but may still confirm. The coins that can be spent now do not \
+         prevent that: nothing was created",
+        order.id()
+    )]
+    MayPayTwice { order: OrderRef },
+    #[error("order {} pays the same, and is confirmed although it was cancelled: nothing was created", order.id())]
+    PaidAfterAll { order: OrderRef },
+    #[error("you have cancelled that payment before, and made it again in transaction {new}: nothing was cancelled")]
+    Remade { new: Txid, is_confirmed: bool },
     /// `speed-up` has no coin for its child.
     #[error("{source}")]
     NoFreeOutput { source: WaitingError, instead: Option<Remedy> },

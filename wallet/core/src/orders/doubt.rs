@@ -117,6 +117,16 @@ impl Review<'_> {
         was_refused || open.is_some_and(|order| self.has_untold_payment(order))
     }
 
+    /// The stuck orders that a new one may repeat, as a second click does after the first has failed.
+    pub(super) fn orders_repeated_by(&self, request: &SendRequest) -> Vec<OrderId> {
+        if request.purpose.is_some() || request.intent == Intent::Again {
+            return Vec::new();
+        }
+
+        let equal = self.book.orders.iter().filter(|order| order.terms.digest == request.terms.digest);
+        equal.filter(|order| self.status(order).is_setback()).map(Order::id).collect()
+    }
+
     /// Whether a successful `bump` or `speed-up` counts as the order's [result](super::Event::ResultPrinted). It does
     /// not if the `send` has printed nothing: a script may still repeat that command.
     pub fn higher_fee_ends_doubt(&self, order: &Order) -> bool {
@@ -207,6 +217,19 @@ impl Book {
             if let Some(id) = self.order_with(&change.txid()).map(Order::id) {
                 self.note_status_told(view, id);
             }
+        }
+    }
+
+    /// [`Event::NewsPrinted`](super::Event::NewsPrinted) for a `send` without a purpose or `--again`. The failed
+    /// cancellations of other orders stay news: the next line of a script may make one of those payments again.
+    #[doc(hidden)]
+    pub fn note_news_printed_by_send(&mut self, view: &View) {
+        let is_untold = |order: &Order| !order.is_payment_told && !order.doubt.has_cancellation_failed;
+        let untold: Vec<bool> = self.orders.iter().map(is_untold).collect();
+
+        self.note_news_printed(view);
+        for (order, is_untold) in self.orders.iter_mut().zip(untold) {
+            order.is_payment_told &= !is_untold;
         }
     }
 

@@ -246,18 +246,20 @@ impl Book {
     ) -> Result<Vec<Effect>, OrderError> {
         let txid = signed.stored.transaction.txid();
         let mut order = self.order_meant_by(view, &signed)?;
+        let review = self.review(view);
+        review.link_to_cancelling(&mut order, &signed);
         match self.order_with(&txid) {
             // One transaction would count as the payment of both.
             Some(other) if other.id != order.id => return Err(OrderError::Taken { txid }),
             Some(_) => {}
-            None => drop(self.review(view).coins_that_exclude(&order, &graph::inputs(&signed.stored.transaction))?),
+            None => drop(review.coins_that_exclude(&order, &graph::inputs(&signed.stored.transaction))?),
         }
 
         // A new fee is no reason to send a funding that its contract may not want any more.
         let waits_for_contract = matches!(signed.command, Command::Bump(_))
             && order.contract.is_some()
             && !order.payments().any(|attempt| view.has(&attempt.txid));
-        let lost_before = self.review(view).untold_losses_beside(order.id);
+        let lost_before = review.untold_losses_beside(order.id);
         let stage_if_refused = order.push_attempt(&signed);
         let mut sending = Sending { txid, stage_if_refused, displaced: Vec::new(), lost_before };
 
@@ -274,14 +276,13 @@ impl Book {
                     sending.displaced.extend(self.resume_parents(view, &signed.stored.transaction));
                 }
             }
+            Command::Retry { .. } => self.unlink_remade(order.id),
             // The contract's state file has the transaction too, so its coins stay reserved.
             Command::Fund { .. } => sending.stage_if_refused = Stage::Unanswered,
             _ => {}
         }
 
-        if order.id > self.last_id {
-            self.note_earlier_payments(&order, &circumstances.earlier_payments);
-        }
+        self.note_earlier_payments(&order, &circumstances.earlier_payments);
         order.max_fee = circumstances.max_fee.or(order.max_fee);
         let transaction = &signed.stored.transaction;
         match circumstances.coins {
@@ -337,7 +338,9 @@ impl Book {
                 _ => {
                     let purpose = wish.purpose.clone();
                     let is_distinct = self.is_distinct(wish);
-                    Order { purpose, is_distinct, conflicts_with: *conflicts_with, ..new(&wish.terms) }.asked_for(wish)
+                    let may_repeat = self.review(view).orders_repeated_by(wish);
+                    Order { purpose, is_distinct, may_repeat, conflicts_with: *conflicts_with, ..new(&wish.terms) }
+                        .asked_for(wish)
                 }
             },
             Command::Retry { order, wish } => self.order(*order)?.clone().asked_for(wish),

@@ -20,6 +20,7 @@
 //! | `agreement.rs` | which coins may another attempt spend? |
 //! | `substitutes.rs` | has the owner paid in another way? |
 //! | `holds.rs` | has a co-signer or a copy of the wallet cancelled it? |
+//! | `remakes.rs` | which cancelled payments does a new one replace? |
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
@@ -36,6 +37,7 @@ mod holds;
 mod machine;
 mod receipts;
 mod reference;
+mod remakes;
 mod review;
 mod substitutes;
 mod terms;
@@ -124,6 +126,12 @@ pub struct Order {
     /// An equal order that was being cancelled when this one began. The rule covers its attempts too.
     #[serde(skip_serializing_if = "Option::is_none")]
     conflicts_with: Option<OrderId>,
+    /// Further orders of that kind.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    also_conflicts_with: Vec<OrderId>,
+    /// The equal orders that needed `retry` when this one began. The owner may have meant one payment.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    may_repeat: Vec<OrderId>,
     /// Whether the order is known to be no substitute for an earlier one.
     is_distinct: bool,
     /// Transactions of finished orders that pay the same recipients for something else.
@@ -291,7 +299,9 @@ impl Order {
     /// Whether this order is known to be another payment than that one.
     fn differs_from(&self, other: &Order) -> bool {
         self.id != other.id
-            && other.conflicts_with != Some(self.id)
+            && !other.replaces(self)
+            && !self.may_repeat.contains(&other.id)
+            && !other.may_repeat.contains(&self.id)
             && (self.id < other.id || self.is_distinct || self.purpose.is_some())
     }
 }

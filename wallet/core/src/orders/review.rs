@@ -352,15 +352,12 @@ impl<'a> Review<'a> {
     pub fn coins_that_exclude(&self, order: &Order, coins: &[OutPoint]) -> Result<Vec<OutPoint>, OrderError> {
         let graph = &self.book.graph;
         let mut chosen = Vec::new();
-        // If that order was paid after all, the owner is asked about it as a substitute.
-        let cancelling = order.conflicts_with.and_then(|id| self.book.order(id).ok());
-        let cancelling = cancelling.filter(|other| self.status(other) == Status::Cancelling);
+        // If such an order was paid after all, the owner is asked about it as a substitute.
+        let cancelling = order.replaced_orders().filter_map(|id| self.book.order(id).ok());
+        let cancelling = cancelling.filter(|other| self.is_being_cancelled(other));
 
-        for old in order
-            .payments()
-            .rev()
-            .chain(cancelling.into_iter().flat_map(Order::payments))
-            .filter(|attempt| !self.is_dead(attempt))
+        for old in
+            order.payments().rev().chain(cancelling.flat_map(Order::payments)).filter(|attempt| !self.is_dead(attempt))
         {
             let spends = graph.all_spends(old.txid);
             let excludes = |coin: &&OutPoint| graph.excludes(coin, &spends);

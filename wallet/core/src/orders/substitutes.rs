@@ -94,15 +94,15 @@ impl Book {
         self.highest_tip = self.highest_tip.max(Some(tip));
     }
 
-    /// These transactions exist before the new order does, so they are no substitutes for it.
+    /// These transactions exist already. If the order is new, they are no substitutes for it.
     pub(super) fn note_earlier_payments(&mut self, new: &Order, txids: &[Txid]) {
-        for txid in txids {
+        for txid in txids.iter().filter(|_| new.id > self.last_id) {
             let first = self.earlier_payments.get(txid).map_or(new.id, |orders| *orders.start());
             self.earlier_payments.insert(*txid, first..=new.id);
         }
 
         // A cancelled payment that confirms after all does take the place of the equal new one.
-        let cancelling = self.orders.iter().filter(|order| Some(order.id) == new.conflicts_with);
+        let cancelling = self.orders.iter().filter(|order| new.replaces(order));
         for attempt in cancelling.flat_map(Order::payments) {
             self.earlier_payments.remove(&attempt.txid);
         }

@@ -54,7 +54,10 @@ impl OrderUpdate {
             update.book_before_events = (book.doubts() != wallet.file.state().book.doubts()).then(|| book.clone());
             update.events = describe_changes(wallet, synced, &changes, refusals, options.is_for_contract);
             update.notes = moved_notes(wallet, synced, &changes);
-            book.handle(&mut view, Event::NewsPrinted)?;
+            match options.plain_send {
+                Some(_) => book.note_news_printed_by_send(&view),
+                None => drop(book.handle(&mut view, Event::NewsPrinted)?),
+            }
         }
 
         update.notes.merge(notes_of_ended(wallet, synced, &book.review(&view)));

@@ -100,6 +100,12 @@ impl SyncedState {
         Ok(())
     }
 
+    /// The attempts of these orders that pay their recipients.
+    pub fn payments_of(&self, orders: &[OrderId]) -> Vec<Txid> {
+        let orders = orders.iter().filter_map(|id| self.book.order(*id).ok());
+        orders.flat_map(Order::payments).map(|attempt| attempt.txid).collect()
+    }
+
     /// Whether a block has this transaction.
     pub fn is_confirmed(&self, wallet: &Wallet, txid: &Txid) -> bool {
         self.view.is_confirmed(txid) || wallet.chain.ledger.records().any(|record| record.txid == *txid)

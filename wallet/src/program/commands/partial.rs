@@ -24,10 +24,12 @@ use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
 use crate::ledger::OwnedCoin;
+use crate::orders::Terms;
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
+use crate::payments::planner::Planner;
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, Wallet, WalletError, note_signature};
+use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError, note_signature};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
@@ -270,42 +272,47 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     check_output(&options.output)?;
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
-    let to = context.address_in(&options.address, &wallet.params)?;
-    let requested = context.request_in(&options.address)?.amount;
-    if let Some(warning) =
-        (Payee { address: to.clone(), amount: options.amount, label: None, requested }).overridden_amount()
-    {
-        context.notices.warning(warning);
-    }
+    let terms = read_terms(context, options, &wallet.params)?;
 
-    let (Funds { height, coins, withheld }, change_policy) = match &options.from {
-        Some(name) => {
-            let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
-            let policy = known.policy.clone();
-            let synced = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
-            (Funds::of_policy(&wallet, &synced, &mut nodes, &policy, &[])?, policy)
-        }
-        None => {
-            let synced = wallet.sync(&mut nodes, context.sync_options(Scope::Coins))?;
-            let change = wallet.own_path(Keychain::Change);
-            (Funds::of_wallet(&wallet, &synced.snapshot), wallet.account.policy(change)?)
-        }
+    let named = |name: &String| wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
+    let policy = options.from.as_ref().map(named).transpose()?.map(|known| known.policy.clone());
+    let sync_options = SyncOptions { plain_send: Some(&terms), ..context.sync_options(Scope::Coins) };
+    let synced = wallet.sync(&mut nodes, sync_options)?;
+
+    // As with `send`, a cancelled payment that is made again must arrive only once.
+    if let Some(order) = synced.review().failed_cancellation(&terms) {
+        return Err(ProgramError::PaidAfterAll { order: synced.book().reference(order) });
+    }
+    let cancelling = synced.review().cancelling_orders(&terms);
+
+    let Funds { height, coins, withheld } = match &policy {
+        Some(policy) => Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&cancelling))?,
+        None => Funds::of_wallet(&wallet, &synced.snapshot),
     };
+    let change_policy = policy.map_or_else(|| wallet.account.policy(wallet.own_path(Keychain::Change)), Ok)?;
 
     // The policies of the wallet's own coins differ only in their keys.
     let height = height.next();
     let OpenCoins { coins, input_size } = open_coins(coins, &change_policy, options.way, height)?;
 
     let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
-    let mut pricing = Pricing::ask(choice, &mut nodes)?;
+    let pricing = Pricing::ask(choice, &mut nodes)?;
     let limit = FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE));
+    let memo = options.memo.clone().unwrap_or_default().into_bytes();
     let request = Request {
-        recipients: vec![Recipient { to: to.lock, amount: options.amount }],
-        memo: options.memo.clone().unwrap_or_default().into_bytes(),
+        recipients: terms.recipients,
+        memo: memo.clone(),
         input_size,
         ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
     };
-    let priced = pricing.plan(&mut nodes, &request, &coins).map_err(|error| error.with_frozen(withheld.frozen))?;
+    let mut planner = Planner { synced: &synced, ledger: wallet.ledger(), nodes: &mut nodes, pricing };
+    let priced = planner.plan_conflicting(&cancelling, request, &coins).map_err(|error| match error {
+        WalletError::StillCancelling { order, .. } => {
+            ProgramError::MayPayTwice { order: synced.book().reference(order) }
+        }
+        WalletError::Undecided { order, .. } => ProgramError::MayPayTwice { order },
+        error => error.with_frozen(withheld.frozen).into(),
+    })?;
 
     warn_if_held_back(context, &mut nodes, &priced);
     let PricedPayment { payment, price } = priced;
@@ -318,8 +325,20 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         Ok(PartialInput::of(coin, policy))
     };
     let inputs = payment.spent.iter().map(input).collect::<Result<_, WalletError>>()?;
-    let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, request.memo)?;
+    let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, memo)?;
     Written::seen(context, &mut wallet, &partial, Some(height))?.to(&options.output, &partial)
+}
+
+fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Result<Terms> {
+    let to = context.address_in(&options.address, params)?;
+    let requested = context.request_in(&options.address)?.amount;
+    if let Some(warning) =
+        (Payee { address: to.clone(), amount: options.amount, label: None, requested }).overridden_amount()
+    {
+        context.notices.warning(warning);
+    }
+
+    Ok(Terms::new(vec![Recipient { to: to.lock, amount: options.amount }], &params.address_prefix))
 }
 
 fn sign(context: &Context, options: &SignPartial) -> Result<Written> {

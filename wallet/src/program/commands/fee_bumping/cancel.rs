@@ -11,12 +11,14 @@ use crate::orders::{Command, Event, Order, OrderId, Receipt, Status};
 use crate::payments::pricing::PricedPayment;
 use crate::payments::removal::Removal;
 use crate::payments::replacement::Replaceable;
+use crate::payments::unconfirmed::{SpedUpPayment, sped_up_by};
 use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet};
+use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Sent, Session, fee_line, warn_of_drops};
 use crate::program::options::FeeOptions;
 use crate::program::outbid::warn_if_held_back;
-use crate::program::{Context, Result, prompt};
+use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::Scope;
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
@@ -28,6 +30,11 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Report };
     let sync_options = SyncOptions { orders, ..context.sync_options(Scope::Coins) };
     let mut session = Session::begin(context, context.online()?, consent, sync_options)?;
+
+    // The command may come from a shell's history.
+    if let Some(new) = session.synced.review().remake_of(&typed) {
+        return Err(ProgramError::Remade { new, is_confirmed: session.synced.view().is_confirmed(&new) });
+    }
 
     let txid = match choose_step(&session.online.wallet, &session.synced, typed) {
         CancelStep::Replace(txid) => txid,
@@ -82,6 +89,9 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
 
 /// Plans the cancellation, and writes the summary that the owner agrees to.
 fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) -> Result<Draft> {
+    let is_speed_up = warn_of_sped_up(session, original.payment.txid)?;
+    let question = if is_speed_up { "Replace only this transfer?" } else { "Cancel the payment?" };
+
     let nodes = &mut session.online.nodes;
     let pricing = urgent_pricing(fee, nodes)?;
     let priced = original.plan_cancellation(nodes, pricing, fee.limit())?;
@@ -96,8 +106,23 @@ fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) 
     ];
     summary.extend(added_coins(&payment, |coin| spends(&original.payment.transaction, coin)));
 
-    let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), "Cancel the payment?");
+    let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), question);
     Ok(draft.replacing(original))
+}
+
+/// After `speed-up`, the newest txid that the owner has seen is not the payment's. Returns whether this is such a txid.
+fn warn_of_sped_up(session: &mut Session<'_>, child: Txid) -> Result<bool> {
+    let payments = sped_up_by(&mut session.online, &session.synced, child)?;
+
+    for SpedUpPayment { txid, is_own } in &payments {
+        let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(*txid)).line(&session.context.command());
+        let advice =
+            if *is_own { format!("To cancel it, run `{cancel}`") } else { "Only its payer can cancel it".into() };
+        session.context.notices.warning(format_args!(
+            "{child} is only a transfer within this wallet. The payment {txid}, which it speeds up, goes on. {advice}"
+        ));
+    }
+    Ok(!payments.is_empty())
 }
 
 #[derive(Serialize)]
@@ -112,6 +137,8 @@ struct Lost {
 }
 
 fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Printed> {
+    warn_of_sped_up(session, txid)?;
+
     let Session { context, online, synced, consent } = session;
     let payments = synced.book().order(id)?.payments().map(|attempt| attempt.txid);
     let absent: Vec<Txid> = payments.filter(|txid| !synced.view().has(txid)).collect();

@@ -6,7 +6,7 @@ use tally_primitives::units::Amount;
 use super::Instruction;
 use crate::files::waiter::Waiter;
 use crate::orders::{
-    Caller, Circumstances, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step,
+    Caller, Circumstances, CoinChoice, Command, Intent, Order, OrderError, OrderId, Receipt, SendRequest, Step, Terms,
 };
 use crate::payments::{SyncedState, Wallet, WalletError};
 use crate::program::commands::paying::Session;
@@ -33,12 +33,21 @@ pub(super) enum UnpaidOrder {
 }
 
 impl UnpaidOrder {
-    /// The order whose transactions must not confirm together with the next one.
+    /// The order whose payment the next transaction repeats.
     pub fn earlier(self) -> Option<OrderId> {
         match self {
             UnpaidOrder::New { conflicts_with, .. } => conflicts_with,
             UnpaidOrder::Existing { id, .. } => Some(id),
         }
+    }
+
+    /// The orders whose payments must not confirm together with the next one. The repeated one is the last.
+    pub fn conflicting(self, synced: &SyncedState, terms: &Terms) -> Vec<OrderId> {
+        let Some(earlier) = self.earlier() else { return Vec::new() };
+        let is_remake = synced.book().order(earlier).is_ok_and(Order::is_cancelled);
+
+        let others = if is_remake { synced.review().cancelling_orders(terms) } else { Vec::new() };
+        others.into_iter().filter(|id| *id != earlier).chain([earlier]).collect()
     }
 
     pub fn coin_choice(self) -> CoinChoice {

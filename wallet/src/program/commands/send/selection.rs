@@ -37,7 +37,8 @@ pub(super) fn select_coins(
     let Instruction { mut request, payees, from, coins: named_coins } = instruction;
 
     let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
-    let replaced: Vec<Txid> = earlier.iter().flat_map(|order| order.payments()).map(|attempt| attempt.txid).collect();
+    let conflicting = order.conflicting(synced, &request.terms);
+    let replaced = synced.payments_of(&conflicting);
     let reference = earlier.map(|order| order.reference());
     let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
     let agreement = kept.and_then(|order| synced.book().agreement(order));
@@ -71,7 +72,7 @@ pub(super) fn select_coins(
     let priced = match agreement.as_ref().zip(reference) {
         Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
         None => planner
-            .plan_conflicting(order.earlier().as_slice(), target, &spendable.coins)
+            .plan_conflicting(&conflicting, target, &spendable.coins)
             .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
     };
     warn_if_held_back(context, &mut online.nodes, &priced);
