@@ -57,6 +57,9 @@ pub enum WalletError {
     /// The answer about an attempt is missing. The wallet sends it again, which it does not do for other transactions.
     #[error("{source}")]
     Unanswered { source: Box<NodesError>, next_step: NextStep },
+    /// A node has refused a replacement, because a block has the original.
+    #[error(transparent)]
+    TooLate(WaitingError),
     #[error(transparent)]
     Keys(#[from] KeysError),
     #[error(transparent)]

@@ -408,6 +408,7 @@ fn exit_code_of(error: &WalletError) -> Code {
         WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. } | OrderError::Stopped { .. }) => {
             Code::Refused
         }
+        WalletError::TooLate(_) => Code::Refused,
         WalletError::Unanswered { .. } => Code::Unreachable,
         error if error.lacks_funds() => Code::NotEnoughFunds,
         WalletError::Nodes(error) if error.is_unreachable() => Code::Unreachable,

@@ -201,6 +201,12 @@ impl Nodes {
         }
     }
 
+    /// Whether a coin exists, and neither the chain nor the mempool spends it. `None` without a node's answer.
+    pub fn is_unspent(&mut self, coin: OutPoint) -> Option<bool> {
+        let found = self.ask(|node| node.call::<Value>("gettxout", vec![json!(coin.txid), json!(coin.index)]));
+        Some(!found.ok()?.is_null())
+    }
+
     /// What an unconfirmed payment depends on, and what depends on it. `None` if the payment is confirmed or unknown.
     pub fn relatives(&mut self, txid: &Txid) -> Result<Option<Relatives>, NodesError> {
         let nodes = match self {

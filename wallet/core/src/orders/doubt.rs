@@ -251,10 +251,11 @@ impl Book {
         self.begin_doubts(doubtful);
     }
 
-    /// The command that has signed this transaction warns about the orders that it drops.
-    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid) {
-        let dropped = self.review(view).dropped_by(txid).into_iter().map(Order::id).collect();
-        self.begin_doubts(dropped);
+    /// The command that has signed this transaction warns about the orders that it drops. Returns them as they were.
+    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid) -> Vec<Order> {
+        let dropped: Vec<Order> = self.review(view).dropped_by(txid).into_iter().cloned().collect();
+        self.begin_doubts(dropped.iter().map(Order::id).collect());
+        dropped
     }
 
     fn begin_doubts(&mut self, orders: Vec<OrderId>) {

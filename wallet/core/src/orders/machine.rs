@@ -153,6 +153,8 @@ pub struct Sending {
     displaced: Vec<Order>,
     /// Attempts of other orders that were lost before this one was signed. Its command does not name them.
     lost_before: Vec<Txid>,
+    /// Its own order and those that it drops, as they were before.
+    changed: Vec<Order>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,7 +180,13 @@ impl Sending {
 
     /// A transaction that the book has already.
     pub fn again(txid: Txid) -> Sending {
-        Sending { txid, stage_if_refused: Stage::Unanswered, displaced: Vec::new(), lost_before: Vec::new() }
+        Sending {
+            txid,
+            stage_if_refused: Stage::Unanswered,
+            displaced: Vec::new(),
+            lost_before: Vec::new(),
+            changed: Vec::new(),
+        }
     }
 }
 
@@ -261,7 +269,8 @@ impl Book {
             && !order.payments().any(|attempt| view.has(&attempt.txid));
         let lost_before = review.untold_losses_beside(order.id);
         let stage_if_refused = order.push_attempt(&signed);
-        let mut sending = Sending { txid, stage_if_refused, displaced: Vec::new(), lost_before };
+        let mut sending = Sending { stage_if_refused, lost_before, ..Sending::again(txid) };
+        sending.changed.extend(self.order(order.id).cloned());
 
         match &signed.command {
             Command::Begin { wish, .. } if wish.intent == Intent::Again => self.end_doubts_of_paid(view, &wish.terms),
@@ -293,7 +302,7 @@ impl Book {
         self.put(order);
         self.graph.extend([signed.stored]);
         self.holds.remove(&txid);
-        self.doubt_dropped(view, txid);
+        sending.changed.extend(self.doubt_dropped(view, txid));
 
         if signed.is_draft || waits_for_contract {
             return Ok(vec![Effect::Store]);
@@ -361,6 +370,9 @@ impl Book {
             Answer::NeverLeft if sending.stage_if_refused == Stage::Refused => {
                 return self.orders.retain(|order| order.attempt(&txid).is_none());
             }
+            Answer::Refused if self.review(view).confirmed_original(txid).is_some() => {
+                return self.note_too_late(sending);
+            }
             Answer::Missing => {}
             Answer::Refused | Answer::NeverLeft => {
                 self.set_stage(&txid, sending.stage_if_refused);
@@ -373,6 +385,20 @@ impl Book {
         // The command ends with an error about this order.
         let order = self.order_with(&txid).map(Order::id);
         self.doubt_setbacks(view, order.as_slice());
+    }
+
+    /// A block has the original, so its replacement has cancelled nothing, dropped nothing, and causes no doubt. It
+    /// stays in its order, because a reorg could still confirm it.
+    fn note_too_late(&mut self, sending: Sending) {
+        for mut old in sending.changed.into_iter().rev().chain(sending.displaced) {
+            let Ok(order) = self.order_mut(old.id) else { continue };
+            let added = order.attempts.iter().filter(|attempt| old.attempt(&attempt.txid).is_none());
+            let added: Vec<Attempt> = added.cloned().collect();
+
+            old.attempts.extend(added);
+            *order = old;
+        }
+        self.set_stage(&sending.txid, sending.stage_if_refused);
     }
 
     /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.

@@ -287,6 +287,26 @@ impl<'a> Review<'a> {
         spends.keys().filter_map(|coin| self.present.get(coin)).copied().collect()
     }
 
+    /// The confirmed transaction that this attempt was meant to replace. If there is one, the attempt is too late.
+    #[doc(hidden)]
+    pub fn confirmed_original(&self, txid: Txid) -> Option<Txid> {
+        let order = self.book.order_with(&txid)?;
+        let is_cancellation = order.attempt(&txid)?.is_cancellation;
+        let coins: BTreeSet<OutPoint> = self.book.graph.inputs(&txid).collect();
+
+        let is_original = |other: &Order, old: &Attempt| {
+            let is_same_payment = other.id == order.id || order.replaces(other);
+            // `broadcast` gives the cancellation of a co-signer an order of its own.
+            let is_displaced = (other.is_cancelled || order.terms.recipients.is_empty())
+                && self.book.graph.inputs(&old.txid).any(|coin| coins.contains(&coin));
+            (is_same_payment || is_displaced) && (is_cancellation || !old.is_cancellation)
+        };
+        self.rivals(txid).into_iter().filter(|rival| self.view.is_confirmed(rival)).find(|rival| {
+            let other = self.book.order_with(rival);
+            other.is_some_and(|other| other.attempt(rival).is_some_and(|old| is_original(other, old)))
+        })
+    }
+
     /// Whether no chain can contain an attempt any more. A missing coin is not enough, because it can come back.
     pub fn is_dead(&self, attempt: &Attempt) -> bool {
         attempt.stage == Stage::Dead

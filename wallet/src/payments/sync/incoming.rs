@@ -1,9 +1,8 @@
 //! Payments from others. The payer can replace one while it is unconfirmed, and a reorganisation can take it out of the chain.
 
-use serde_json::{Value, json};
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{Input, Transaction};
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use crate::events::PaymentEvent;
@@ -139,7 +138,7 @@ fn follow_absent(
     changes: &mut ChangeSet,
 ) -> bool {
     // The node may only have restarted, or the payment has not reached it yet.
-    if old.transaction.inputs.iter().all(|input| is_unspent(nodes, input)) {
+    if old.transaction.inputs.iter().all(|input| nodes.is_unspent(input.outpoint) == Some(true)) {
         return false;
     }
 
@@ -209,13 +208,6 @@ fn report_double_spend(
 fn received_in(wallet: &Wallet, transaction: &Transaction) -> Amount {
     let received = transaction.outputs.iter().filter(|output| wallet.is_mine(&output.lock));
     saturating_sum(received.map(|output| output.value))
-}
-
-/// Whether a node confirms that neither its chain nor its mempool spends the coin of this input.
-fn is_unspent(nodes: &mut Nodes, input: &Input) -> bool {
-    let coin = input.outpoint;
-    let found = nodes.ask(|node| node.call::<Value>("gettxout", vec![json!(coin.txid), json!(coin.index)]));
-    found.is_ok_and(|found| !found.is_null())
 }
 
 /// Reports the news about incoming payments that the owner has not seen yet, and marks them as seen.

@@ -24,7 +24,7 @@ use crate::orders::{
 };
 use crate::payments::notes::inherit_notes;
 use crate::payments::plan::Payment;
-use crate::payments::{OnlineWallet, Result, Wallet, WalletError};
+use crate::payments::{OnlineWallet, Result, WaitingError, Wallet, WalletError};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
@@ -274,6 +274,8 @@ impl LockedState {
             Err(error) if error.is_unanswered() => Answer::Missing,
             Err(_) => Answer::Refused,
         };
+        let original = (answer == Answer::Refused).then(|| self.review().confirmed_original(txid)).flatten();
+
         if let Err(error) = self.record(wallet, Event::Answered(sending, answer))
             && answer == Answer::Refused
         {
@@ -282,7 +284,7 @@ impl LockedState {
 
         sent.map_err(|source| match self.book.order_with(&txid) {
             Some(order) if answer == Answer::Missing => WalletError::unanswered(order, source),
-            _ => source.into(),
+            _ => original.map_or(source.into(), |txid| WalletError::TooLate(WaitingError::Confirmed { txid })),
         })
     }
 }

@@ -67,7 +67,7 @@ impl LockedState {
 
     /// Reads the stored orders again, and asks the node where their transactions are.
     pub(in crate::payments) fn rescan(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<()> {
-        let snapshot = wallet.scan(nodes, wallet.file.state().rows, wallet.chain.excerpt_for())?;
+        let snapshot = wallet.scan_again(nodes)?;
         let synced = observe(wallet, nodes, snapshot)?;
 
         self.synced = SyncedState { earlier_doubts: mem::take(&mut self.synced.earlier_doubts), ..synced };

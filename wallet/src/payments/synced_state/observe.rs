@@ -11,9 +11,9 @@ use super::SyncedState;
 use super::substitutes::blind_spots_of;
 use crate::keys::Addresses;
 use crate::ledger::{Record, Snapshot, spends_any};
-use crate::orders::{Book, Event, FINAL_DEPTH, Facts, Order, Place, Stored, View};
+use crate::orders::{Book, Event, FINAL_DEPTH, Facts, Fate, Order, Place, Stored, View};
 use crate::payments::lookup::{ForeignHistory, fetch, find_rival, lock_of, successor_of};
-use crate::payments::{Result, Wallet};
+use crate::payments::{OnlineWallet, Result, WaitingError, Wallet};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, read_coins};
 
@@ -21,7 +21,41 @@ use crate::sources::{Nodes, read_coins};
 /// the scan just before.
 pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Result<SyncedState> {
     let keychain_of = |lock: &LockHash| wallet.chain.addresses.path_of(lock).map(|path| path.keychain);
-    let mut book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
+    let book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
+    observe_book(wallet, nodes, snapshot, book)
+}
+
+impl SyncedState {
+    /// Call this after a question: blocks have come while it was open. Fails if one of these transactions has been
+    /// confirmed or replaced since the sync, or if a block has what it was meant to replace.
+    pub fn check_still_waiting(&self, online: &mut OnlineWallet, txids: &[Txid]) -> Result<()> {
+        let OnlineWallet { wallet, nodes } = online;
+        let find_confirmed = |synced: &SyncedState, wallet: &Wallet, txid: Txid| {
+            if synced.is_confirmed(wallet, &txid) { Some(txid) } else { synced.review().confirmed_original(txid) }
+        };
+        let waiting =
+            Vec::from_iter(txids.iter().copied().filter(|txid| find_confirmed(self, wallet, *txid).is_none()));
+
+        // Without a node the command goes on, so that a cancellation still keeps the payment from being sent again.
+        let Ok(snapshot) = wallet.scan_again(nodes) else { return Ok(()) };
+        let Ok(newer) = observe_book(wallet, nodes, snapshot, self.book.clone()) else { return Ok(()) };
+
+        for txid in waiting {
+            if let Some(txid) = find_confirmed(&newer, wallet, txid) {
+                return Err(WaitingError::Confirmed { txid }.into());
+            }
+            if let Fate::Blocked { by: Some(by) } = newer.review().fate(txid)
+                && self.view.has(&txid)
+                && newer.view.has(&by)
+            {
+                return Err(WaitingError::Ended { txid, by: Some(by) }.into());
+            }
+        }
+        Ok(())
+    }
+}
+
+fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut book: Book) -> Result<SyncedState> {
     let mut facts = Facts { now: UnixTime::now(), contracts: contracts(wallet), ..Facts::default() };
     let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts)?;
 

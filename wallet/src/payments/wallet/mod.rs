@@ -112,6 +112,11 @@ impl Wallet {
         self.chain.scan(nodes, &self.file, keychains)
     }
 
+    /// Repeats the scan within a command.
+    pub(super) fn scan_again(&mut self, nodes: &mut Nodes) -> Result<Snapshot> {
+        self.scan(nodes, self.file.state().rows, self.chain.excerpt_for())
+    }
+
     /// Looks for payments beyond `gap` unused addresses, and again beyond each payment that it finds.
     pub fn look_far(&mut self, nodes: &mut Nodes, gap: u32) -> Result<()> {
         loop {

@@ -15,7 +15,10 @@ use crate::orders::{Answer, Command, Fate};
 use crate::payments::removal::Removal;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids};
 use crate::program::{Context, Result};
-use crate::sources::{Nodes, Scope, coins_at};
+use crate::sources::{Nodes, NodesError, Scope, coins_at};
+
+/// A usual payment has one output for its recipient, and one for its change.
+const MAX_ASKED_OUTPUTS: usize = 2;
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Replacement {
@@ -32,16 +35,22 @@ pub(super) fn send_from(
     transaction: &Transaction,
     replacement: Replacement,
 ) -> Result<()> {
-    let sync_options = context.sync_options(Scope::Coins);
+    let txid = transaction.txid();
     if is_payer(&mut online.wallet, transaction)? {
         return send_own(context, &mut online, transaction, replacement);
     }
 
     let sent = send_foreign(context, &online.wallet.params, &mut online.nodes, transaction, replacement);
     // Peers also refuse a confirmed transaction. If it pays this wallet, a sync finds it.
-    let is_confirmed = matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
-        && online.sync(sync_options).is_ok_and(|synced| synced.is_confirmed(&online.wallet, &transaction.txid()));
-    if is_confirmed { Ok(()) } else { Ok(sent?) }
+    if matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
+        && online
+            .sync(context.sync_options(Scope::Coins))
+            .is_ok_and(|synced| synced.is_confirmed(&online.wallet, &txid))
+    {
+        note_confirmed(context, txid);
+        return Ok(());
+    }
+    Ok(sent?)
 }
 
 fn send_own(
@@ -51,9 +60,12 @@ fn send_own(
     replacement: Replacement,
 ) -> Result<()> {
     let synced = &mut online.lock_and_sync(context.sync_options(Scope::Coins))?;
-    if synced.is_confirmed(&online.wallet, &transaction.txid()) {
+    let txid = transaction.txid();
+    if synced.is_confirmed(&online.wallet, &txid) || is_in_block(&mut online.nodes, transaction)? {
+        note_confirmed(context, txid);
         return Ok(());
     }
+
     let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(synced), transaction)?;
     allow(&replaced, replacement)?;
 
@@ -82,12 +94,36 @@ pub(super) fn send_foreign(
     transaction: &Transaction,
     replacement: Replacement,
 ) -> Result<(), WalletError> {
+    if is_in_block(nodes, transaction)? {
+        note_confirmed(context, transaction.txid());
+        return Ok(());
+    }
+
     let replaced = find_replaced(params, nodes, None, transaction)?;
     allow(&replaced, replacement)?;
 
     nodes.submit(transaction)?;
     note_replaced(context, transaction, &replaced);
     Ok(())
+}
+
+/// The wallet's ledger lacks the transactions of policies and of other people. A pruned node lacks old ones, but may
+/// still have one of their coins.
+fn is_in_block(nodes: &mut Nodes, transaction: &Transaction) -> Result<bool, NodesError> {
+    let txid = transaction.txid();
+    match nodes.describe(&txid) {
+        Ok(info) => Ok(info.place.is_some_and(|place| place.in_active_chain)),
+        Err(error) if error.is_unreachable() => Err(error),
+        Err(_) => {
+            let mut indexes = (0..).take(transaction.outputs.len().min(MAX_ASKED_OUTPUTS));
+            Ok(indexes.any(|index| nodes.is_unspent(OutPoint { txid, index }) == Some(true)))
+        }
+    }
+}
+
+/// Two equal payments that were prepared with the same coins are one transaction.
+fn note_confirmed(context: &Context, txid: Txid) {
+    context.notices.note(format_args!("{txid} is already confirmed, so this command has made no new payment"));
 }
 
 fn note_replaced(context: &Context, transaction: &Transaction, replaced: &[Txid]) {

@@ -243,6 +243,7 @@ pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
         ),
     };
     prompt::agree(&format!("{risk}\nAbandon order {id}?"), options.yes, "nothing was abandoned")?;
+    synced.check_still_waiting(&mut online, &synced.payments_of(&[id]))?;
     synced.record(&mut online.wallet, Event::Abandon(id))?;
 
     let text = format!("Order {id} is abandoned, and its coins are free. {}", if options.yes { &risk } else { "" });

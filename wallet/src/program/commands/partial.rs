@@ -425,12 +425,25 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             let mut nodes = context.nodes(&params)?;
             match context.open_without_asking() {
                 Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, options.replacement)?,
-                None => send_foreign(context, &params, &mut nodes, &transaction, options.replacement)?,
+                None => {
+                    warn_if_closed(context);
+                    send_foreign(context, &params, &mut nodes, &transaction, options.replacement)?;
+                }
             }
             transaction.txid()
         }
     };
     Ok(Printed { done: sent_in([txid]), ..Printed::new(context, &json!({ "txid": txid }), txid.to_string()) })
+}
+
+fn warn_if_closed(context: &Context) {
+    if context.wallet.exists() {
+        context.notices.warning(
+            "the wallet is not open, so it cannot record this transaction. If it is your own payment, repeat this \
+             command with the right passphrase in --passphrase-file FILE. Otherwise the wallet neither sends it again \
+             nor reserves its coins",
+        );
+    }
 }
 
 /// Sending needs only the network: not a passphrase, and not even a wallet.

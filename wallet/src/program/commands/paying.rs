@@ -43,6 +43,8 @@ pub(super) struct Draft {
     pub summary: String,
     pub question: &'static str,
     pub replaces: Option<Txid>,
+    /// The transaction that it speeds up or repeats. Like a replaced one, it must still be unconfirmed after the question.
+    pub earlier: Option<Txid>,
     pub label: Option<Label>,
     /// What is stored together with the attempt.
     pub notes: ChangeSet,
@@ -60,6 +62,7 @@ impl Draft {
             signer: None,
             missing: None,
             replaces: None,
+            earlier: None,
             label: None,
             notes: ChangeSet::default(),
         }
@@ -79,6 +82,7 @@ pub(super) struct SignedPayment {
     /// The transaction for other signers, if this wallet cannot sign it alone.
     partial: Option<PartialTransaction>,
     question: &'static str,
+    earlier: Option<Txid>,
     pub removal: Removal,
 }
 
@@ -161,24 +165,28 @@ impl<'a> Session<'a> {
 
         let result =
             Sent { left, replaces, drops, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
-        Ok(SignedPayment { outgoing, result, partial, question, removal })
+        Ok(SignedPayment { outgoing, result, partial, question, earlier: replaces.or(draft.earlier), removal })
     }
 
     /// Shows the payment, and fails unless the owner agrees or has given `--yes`. A transaction that others must sign
     /// too gets this wallet's signatures only then.
     pub fn ask_consent(&mut self, payment: SignedPayment) -> Result<ApprovedPayment> {
-        let SignedPayment { outgoing, mut result, mut partial, question, .. } = payment;
+        let SignedPayment { outgoing, mut result, mut partial, question, earlier, .. } = payment;
+        let needs_others = result.missing.is_some();
 
-        match &mut partial {
-            None => agree(&self.context.notices, &mut result.summary, question, self.consent)?,
-            Some(partial) if result.missing.is_some() => {
-                agree(&self.context.notices, &mut result.summary, "Sign it for the others?", self.consent)?;
-                self.online.wallet.sign_partial(partial)?;
+        // A wallet that only watches signs nothing and sends nothing.
+        if !self.consent.yes && (result.signed || needs_others) {
+            let question = if needs_others { "Sign it for the others?" } else { question };
+            agree(&self.context.notices, &mut result.summary, question, self.consent)?;
+
+            if let Some(earlier) = earlier {
+                self.synced.check_still_waiting(&mut self.online, &[earlier, outgoing.txid])?;
             }
-            // A wallet that only watches signs nothing and sends nothing.
-            Some(_) => {}
         }
 
+        if let Some(partial) = partial.as_mut().filter(|_| needs_others) {
+            self.online.wallet.sign_partial(partial)?;
+        }
         result.partial = partial.map(|partial| partial.to_text());
         Ok(ApprovedPayment { outgoing, result })
     }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::flow::CoinState;
@@ -259,8 +259,7 @@ fn is_unspent(nodes: &mut Nodes, snapshot: &Snapshot, coin: OutPoint, is_ours: b
     if is_ours {
         return Some(snapshot.coins.iter().any(|own| own.outpoint == coin && own.spent_by.is_none()));
     }
-    let ask = || nodes.ask(|node| node.call::<Value>("gettxout", vec![json!(coin.txid), json!(coin.index)])).ok();
-    (coin.index < MAX_ASKED).then(ask)?.map(|found| !found.is_null())
+    (coin.index < MAX_ASKED).then(|| nodes.is_unspent(coin))?
 }
 
 /// Describes the output that created `coin`.

@@ -150,6 +150,7 @@ fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Pr
         let question =
             format!("The coins of {txid} cannot be spent now. Drop it, so that it is not sent if they come back?");
         prompt::agree(&question, consent.yes, "nothing was dropped")?;
+        synced.check_still_waiting(online, &absent)?;
 
         // The warnings put those orders in doubt.
         let warned = drops.iter().filter_map(|txid| synced.book().order_with(txid)).map(Order::id).collect();

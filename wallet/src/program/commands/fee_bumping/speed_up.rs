@@ -50,7 +50,8 @@ pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed>
     let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
 
     // 4. Sign, ask, store and broadcast, as `send` does.
-    let sent = session.sign_and_send(Draft::new(command, child.payment, summary, "Send it?"))?;
+    let draft = Draft { earlier: Some(txid), ..Draft::new(command, child.payment, summary, "Send it?") };
+    let sent = session.sign_and_send(draft)?;
     Ok(sent.report_higher_fee(txid, session))
 }
 

@@ -93,6 +93,7 @@ pub(super) fn select_coins(
     }
     Ok(Draft {
         circumstances: order.circumstances(fee.max_fee),
+        earlier: replaced.last().copied(),
         signer: spendable.signer,
         missing: spendable.missing,
         label: request.options.label.clone(),
