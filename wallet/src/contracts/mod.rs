@@ -21,8 +21,8 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::events::WalletEvent;
 use crate::files::armour::ArmourError;
-use crate::ledger::{ChangeSet, CoinStatus, spends, spends_any};
-use crate::orders::{Answer, Attempt, Command, Fate};
+use crate::ledger::{ChangeSet, CoinStatus, confirmations, spends, spends_any};
+use crate::orders::{Answer, Attempt, Command, Fate, Place};
 use crate::payments::partial::PartialInput;
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
@@ -84,11 +84,14 @@ impl OnlineWallet {
 
     /// Finds out why this side's payment is not in a contract. `funding` is the payment as the state file remembers it. If it remembers none, another
     /// copy of the file may have paid: the wallet knows, and its payment is adopted. Returns the result of its sync.
+    ///
+    /// A cancellation needs this many `confirmations`: until then, a reorg may still confirm the payment.
     pub fn find_setback(
         &mut self,
         view: &mut ContractView,
         funding: &mut Option<Transaction>,
         amount: Amount,
+        confirmations: u32,
         options: SyncOptions<'_>,
     ) -> Result<SyncedState> {
         let mut synced = self.sync(options)?;
@@ -105,7 +108,7 @@ impl OnlineWallet {
         }
 
         view.setback = match funding {
-            Some(funding) => self.setback_of(&mut synced, funding, options)?,
+            Some(funding) => self.setback_of(&mut synced, funding, confirmations, options)?,
             // The wallet has forgotten the payment, because something else is final in its place.
             None => {
                 (!history::paid_before(&self.wallet, &synced, &[view.lock]).is_empty()).then_some(Setback::Cancelled)
@@ -118,6 +121,7 @@ impl OnlineWallet {
         &mut self,
         synced: &mut SyncedState,
         funding: &Transaction,
+        confirmations: u32,
         options: SyncOptions<'_>,
     ) -> Result<Option<Setback>> {
         let txid = funding.txid();
@@ -139,7 +143,7 @@ impl OnlineWallet {
         let is_over = order.is_none_or(|order| order.is_cancelled() || review.status(order).is_finished());
         Ok(match review.fate(txid) {
             Fate::There(_) | Fate::Unsent => None,
-            Fate::Blocked { by: Some(by) } if view.is_confirmed(&by) => Some(Setback::Cancelled),
+            Fate::Blocked { by: Some(by) } if self.is_buried(synced, &by, confirmations) => Some(Setback::Cancelled),
             // A version with a higher fee waits for the contract.
             Fate::Blocked { by: Some(by) } if !view.has(&by) && synced.planned_version(&txid).is_some() => None,
             Fate::Blocked { by: Some(by) } => Some(Setback::Cancelling(by)),
@@ -147,6 +151,19 @@ impl OnlineWallet {
             Fate::Blocked { by: None } => Some(Setback::Lost),
             Fate::Held => synced.book().held_by(&txid).map(Setback::Cancelling),
         })
+    }
+
+    fn is_buried(&mut self, synced: &SyncedState, txid: &Txid, needed: u32) -> bool {
+        match (synced.view().places.get(txid), self.wallet.height_of(txid)) {
+            (None | Some(Place::Mempool), _) => false,
+            (Some(Place::Final), _) => true,
+            (Some(Place::Block), Some(height)) => confirmations(Some(height), synced.snapshot.height) >= needed,
+            // Somebody else has double-spent an ancestor.
+            (Some(Place::Block), None) => self
+                .nodes
+                .describe(txid)
+                .is_ok_and(|info| info.place.is_some_and(|place| place.confirmations >= needed)),
+        }
     }
 
     /// Signs a payment of `amount` into a contract and sends nothing.
@@ -176,13 +193,20 @@ impl OnlineWallet {
         Ok(priced.payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
     }
 
-    /// Sends the funding of a swap or channel. `contract` is the command that continues it.
-    pub fn send_funding(&mut self, synced: &mut LockedState, funding: &Transaction, contract: String) -> Result<()> {
+    /// Sends the funding of a swap or channel, or its fee bump, and returns that. `contract` is the command that
+    /// continues it.
+    pub fn send_funding(
+        &mut self,
+        synced: &mut LockedState,
+        funding: &Transaction,
+        contract: String,
+    ) -> Result<Transaction> {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
-        let outgoing = synced.prepare_finished(self, command, funding)?;
-        synced.send_out(self, outgoing)
+        let outgoing = synced.prepare_finished(self, command, funding.clone())?;
+        synced.send_out(self, outgoing)?;
+        Ok(funding)
     }
 
     /// Remembers a contract in the wallet: the balance then shows its coins, and they can be reached without the state file.
@@ -239,9 +263,9 @@ impl OnlineWallet {
 /// What keeps this side's payment out of a contract.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Setback {
-    /// This transaction takes the payment's coins, but no block has it yet.
+    /// This transaction takes the payment's coins, but lacks confirmations.
     Cancelling(Txid),
-    /// Such a transaction is in a block, or the owner has cancelled the payment without one.
+    /// Such a transaction has enough confirmations, or the owner has cancelled the payment without one.
     Cancelled,
     /// A coin that it spends does not exist now. If it comes back, the wallet sends the payment again.
     Lost,

@@ -55,4 +55,4 @@ pub use notes::note_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders, note_signature};
 pub use tally_wallet_core::{plan, selection};
-pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy};
+pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};

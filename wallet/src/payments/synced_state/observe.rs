@@ -13,6 +13,7 @@ use crate::keys::Addresses;
 use crate::ledger::{Record, Snapshot, spends_any};
 use crate::orders::{Book, Event, FINAL_DEPTH, Facts, Fate, Order, Place, Stored, View};
 use crate::payments::lookup::{ForeignHistory, fetch, find_rival, lock_of, successor_of};
+use crate::payments::wallet::contract_command;
 use crate::payments::{OnlineWallet, Result, WaitingError, Wallet};
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, read_coins};
@@ -56,7 +57,9 @@ impl SyncedState {
 }
 
 fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut book: Book) -> Result<SyncedState> {
-    let mut facts = Facts { now: UnixTime::now(), contracts: contracts(wallet), ..Facts::default() };
+    let contracts =
+        wallet.policies().filter_map(|known| Some((known.policy.hash(), contract_command(known)?))).collect();
+    let mut facts = Facts { now: UnixTime::now(), contracts, ..Facts::default() };
     let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts)?;
 
     if nodes.light_client().is_some() {
@@ -118,18 +121,6 @@ fn build_view(
         facts.completed.extend(fetch(nodes, &draft.txid)?);
     }
     Ok(view)
-}
-
-/// The policies that `swap` and `channel` have named, each with the command that continues it.
-fn contracts(wallet: &Wallet) -> Vec<(LockHash, String)> {
-    let command_for = |name: &str| match name.split_once('-')? {
-        (_, id) if id.len() != 8 || hex::decode(id).is_err() => None,
-        ("swap", _) => Some("swap next STATE".to_owned()),
-        ("channel", _) => Some("channel status STATE".to_owned()),
-        _ => None,
-    };
-    let policies = wallet.file.state().policies.iter();
-    policies.filter_map(|(lock, known)| Some((*lock, command_for(&known.name)?))).collect()
 }
 
 /// In light mode: the confirmed transactions that spend other people's coins, where an ancestor that the peers lack

@@ -22,7 +22,7 @@ use crate::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot, Withhel
 use crate::orders::Receipt;
 use crate::sources::Nodes;
 
-pub use policies::{OwnKey, POLICY_GAP, change_policy};
+pub use policies::{OwnKey, POLICY_GAP, change_policy, channel_name, contract_command, swap_name};
 
 #[derive(Debug)]
 pub struct Wallet {

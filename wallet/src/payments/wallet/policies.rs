@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{LockHash, PreimageHash};
 use tally_primitives::keys::{PublicKey, SecretKey};
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::units::{Amount, Height};
@@ -273,4 +273,29 @@ impl Wallet {
 pub fn change_policy(payer: PublicKey) -> SpendingPolicy {
     let of = vec![SpendingPolicy::Key(payer), SpendingPolicy::Older(1)];
     SpendingPolicy::Threshold { required: 2, of }
+}
+
+/// The name under which the wallet remembers its contract in the swap with this hash.
+pub fn swap_name(hash: &PreimageHash) -> String {
+    format!("swap-{:.8}", hash.to_string())
+}
+
+pub fn channel_name(policy: &SpendingPolicy) -> String {
+    format!("channel-{:.8}", policy.hash().to_string())
+}
+
+/// The command that continues a swap or channel. Its name follows from the policy, unlike one that the owner chose.
+pub fn contract_command(known: &KnownPolicy) -> Option<String> {
+    fn is_swap(policy: &SpendingPolicy, name: &str) -> bool {
+        match policy {
+            SpendingPolicy::Preimage(hash) => name == swap_name(hash),
+            SpendingPolicy::Threshold { of, .. } => of.iter().any(|part| is_swap(part, name)),
+            _ => false,
+        }
+    }
+
+    if is_swap(&known.policy, &known.name) {
+        return Some("swap next STATE".to_owned());
+    }
+    (known.name == channel_name(&known.policy)).then(|| "channel status STATE".to_owned())
 }

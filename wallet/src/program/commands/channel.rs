@@ -13,7 +13,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
 
-use super::channel_steps::{self, Channel, closing_blocks, name, remember_change, remember_contract};
+use super::channel_steps::{self, Channel, closing_blocks, remember_change, remember_contract};
 use super::contract::{Contract, OpenWallet, command_with};
 use super::partial::read_text;
 use super::{Printed, sent_in};
@@ -23,7 +23,7 @@ use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{ABSURD_RATE, PaymentError};
-use crate::payments::{OnlineWallet, Wallet};
+use crate::payments::{OnlineWallet, Wallet, channel_name};
 use crate::policies::blocks_until;
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::{Context, Result, prompt};
@@ -196,7 +196,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     // In this order: a channel that cannot be paid leaves no policy behind.
     let mut synced = online.lock_and_sync(context.sync_options(Scope::Coins))?;
     let funding = online.fund(&synced, policy.hash(), terms.capacity)?;
-    online.remember(&name(&policy), &policy)?;
+    online.remember(&channel_name(&policy), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
     let state = ChannelState {

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_process::shell;
@@ -18,7 +17,7 @@ use crate::contracts::channel::{ChannelState, ChannelStep, ChannelWait, OpenChan
 use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, margin_blocks};
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
-use crate::payments::OnlineWallet;
+use crate::payments::{OnlineWallet, channel_name};
 use crate::policies::blocks_until;
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::outbid::find_outbid;
@@ -32,6 +31,7 @@ pub(super) struct Channel<'a> {
     wish: Wish,
     /// Whether the owner waits for the time lock. Otherwise a refund that comes too early is an error.
     is_patient: bool,
+    has_unsaved_opening: bool,
 }
 
 /// `wallet channel close` and `wallet channel refund`. Both lose money if they come too late, so `--every` tries again until they succeed.
@@ -63,7 +63,8 @@ impl<'a> Channel<'a> {
             checked => checked?,
         }
         let mut synced = online.lock_and_sync(self.context.sync_options_for_contract())?;
-        Ok(online.send_funding(&mut synced, funding, command_with("channel status", &self.file.path))?)
+        online.send_funding(&mut synced, funding, command_with("channel status", &self.file.path))?;
+        Ok(())
     }
 
     /// Refuses the state file of the other side.
@@ -81,7 +82,7 @@ impl<'a> Channel<'a> {
     }
 
     pub fn new(context: &'a Context, file: StateFile<ChannelState>, wallet: OpenWallet) -> Channel<'a> {
-        Channel { context, file, wallet, wish: Wish::Keep, is_patient: true }
+        Channel { context, file, wallet, wish: Wish::Keep, is_patient: true, has_unsaved_opening: false }
     }
 
     /// `wallet bump` replaces the payment that the payer has written down. Then the coin of the new one is the channel's.
@@ -95,13 +96,21 @@ impl<'a> Channel<'a> {
         }
         for coin in coins {
             let funding = self.wallet.online()?.nodes.raw_transaction(&coin.txid)?;
-            if self.file.state.follow(&funding) {
-                // If it cannot be written now, the next look finds it again.
-                let _ = self.file.save();
+            if self.follow(&funding) {
                 break;
             }
         }
         Ok(())
+    }
+
+    /// Returns whether `funding` has replaced the channel's first transaction.
+    fn follow(&mut self, funding: &Transaction) -> bool {
+        let is_new = self.file.state.follow(funding);
+        if is_new {
+            // A refund needs no disk, and the next look finds the transaction again.
+            self.has_unsaved_opening = self.file.save().is_err();
+        }
+        is_new
     }
 
     pub fn shown(&mut self, state: &'static str, height: Height, txid: Option<Txid>) -> Result<ShownChannel> {
@@ -117,6 +126,11 @@ impl<'a> Channel<'a> {
         let close_now =
             *side == Side::Receiver && state == "open" && height.saturating_add(margin).next() >= refund_height;
         let is_new = *side == Side::Payer && *paid == Amount::ZERO && ["opening", "open"].contains(&state);
+        if is_new && self.has_unsaved_opening {
+            // The receiver must not get an opening that the payer forgets.
+            self.file.save()?;
+        }
+
         Ok(ShownChannel {
             side: *side,
             state,
@@ -187,11 +201,11 @@ impl Contract for Channel<'_> {
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
             let online = self.wallet.online()?;
             let options = self.context.sync_options_for_contract();
-            let synced = online.find_setback(&mut view, &mut self.file.state.funding, capacity, options)?;
+            let synced = online.find_setback(&mut view, &mut self.file.state.funding, capacity, 1, options)?;
             // A transaction from `wallet bump` that the node has forgotten pays into the channel too.
             if let Some(known) = self.file.state.funding.as_ref().map(Transaction::txid)
                 && let Some(other) = synced.planned_version(&known).filter(|other| other.txid() != known)
-                && self.file.state.follow(other)
+                && self.follow(other)
             {
                 view.setback = None;
             }
@@ -199,7 +213,7 @@ impl Contract for Channel<'_> {
         if !view.unspent.is_empty() {
             let ChannelState { side, channel: OpenChannel { terms, .. }, latest, .. } = &self.file.state;
             let online = self.wallet.online()?;
-            online.keep_listed(&name(&terms.policy()), &terms.policy());
+            online.keep_listed(&channel_name(&terms.policy()), &terms.policy());
             if *side == Side::Payer && latest.is_some() {
                 online.keep_listed(&change_name(terms), &terms.change());
             }
@@ -295,16 +309,11 @@ pub(super) fn closing_blocks(online: &OnlineWallet) -> u32 {
     2 * margin_blocks(&online.wallet.params)
 }
 
-/// The name of the channel's policy in the wallet.
-pub(super) fn name(policy: &SpendingPolicy) -> String {
-    format!("channel-{:.8}", policy.hash().to_string())
-}
-
 /// Remembers the policy of the channel's own coin, unless the wallet knows it already.
 pub(super) fn remember_contract(online: &mut OnlineWallet, terms: &Terms) -> Result<()> {
     let policy = terms.policy();
     if !online.remembers(&policy) {
-        online.remember(&name(&policy), &policy)?;
+        online.remember(&channel_name(&policy), &policy)?;
     }
     Ok(())
 }
@@ -317,7 +326,7 @@ pub(super) fn remember_change(online: &mut OnlineWallet, terms: &Terms) -> Resul
 }
 
 fn change_name(terms: &Terms) -> String {
-    format!("{}-change", name(&terms.policy()))
+    format!("{}-change", channel_name(&terms.policy()))
 }
 
 impl Channel<'_> {
@@ -427,7 +436,7 @@ impl Channel<'_> {
         if *side == Side::Receiver {
             return Ok((None, None));
         }
-        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: name(&terms.policy()) });
+        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy()) });
         let view = online.look(&terms.change())?;
         if view.unspent.is_empty() && view.contested.is_empty() {
             online.forget(&terms.change())?;

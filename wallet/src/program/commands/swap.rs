@@ -28,8 +28,9 @@ use crate::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks
 use crate::files::armour;
 use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
-use crate::payments::{OnlineWallet, WalletError};
+use crate::payments::{OnlineWallet, WalletError, swap_name};
 use crate::program::advice::{AdvisedCommand, ShownTxid};
+use crate::program::flow::counted;
 use crate::program::person::file_or_person;
 use crate::program::{Context, Result, command_for, prompt};
 
@@ -75,7 +76,7 @@ pub struct OfferSwap {
     /// Time lock of the partner's HTLC, in blocks of the other network [default: about 12 hours]
     #[arg(long, value_name = "BLOCKS")]
     pub lock: Option<u32>,
-    /// Confirmations that the partner's HTLC needs
+    /// Confirmations that the partner's HTLC needs, or a cancellation of yours
     #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
     pub confirmations: u32,
     /// Do not ask about a long time lock or a small amount
@@ -94,7 +95,7 @@ pub struct AcceptSwap {
     /// Your wallet on the network where the partner pays, with its nodes in the settings beside it
     #[arg(long, value_name = "FILE")]
     pub other_wallet: PathBuf,
-    /// Confirmations that the partner's HTLC needs
+    /// Confirmations that the partner's HTLC needs, or a cancellation of yours
     #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
     pub confirmations: u32,
     /// Do not ask before accepting
@@ -332,10 +333,11 @@ impl SwapProgress {
     }
 
     /// The owner cancels this side's payment.
-    pub fn cancelling(by: Txid) -> SwapProgress {
+    pub fn cancelling(by: Txid, confirmations: u32) -> SwapProgress {
         let message = format!(
-            "Your payment is being cancelled: {by} returns its coins.\nThe swap is over when a block has that transaction. Look again when \
-             there is a new block."
+            "Your payment is being cancelled: {by} returns its coins.\nThe swap is over when that transaction has {}. \
+             Look again when there is a new block.",
+            counted(confirmations.max(1) as usize, "confirmation")
         );
         SwapProgress { step: "waiting_for_confirmation", txid: Some(by), message }
     }
@@ -422,7 +424,7 @@ impl Swap<'_> {
                      this command sends the payment again",
                 )?,
             ),
-            SwapWait::Cancellation(by) => return Ok(SwapProgress::cancelling(by)),
+            SwapWait::Cancellation(by) => return Ok(SwapProgress::cancelling(by, self.file.state.confirmations)),
             SwapWait::PartnersClaim => {
                 let params = self.get.online()?.wallet.params.clone();
                 let what = format!(
@@ -543,7 +545,7 @@ impl<'a> Swap<'a> {
 
     /// The name of this side's contract in the wallet.
     pub fn name(&self) -> String {
-        format!("swap-{:.8}", self.file.state.offer.hash.to_string())
+        swap_name(&self.file.state.offer.hash)
     }
 
     /// Finds this side's payment in the contract, also if `wallet bump` or another copy of the state file has made it.
@@ -601,7 +603,7 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        give.send_funding(&mut synced, &transaction, command_with("swap next", &self.file.path))?;
+        let transaction = give.send_funding(&mut synced, &transaction, command_with("swap next", &self.file.path))?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",
@@ -683,7 +685,8 @@ impl Contract for Swap<'_> {
         let amount = self.file.state.sides()[0].amount;
         if give.payment(self.file.state.paid(&give.lock)).is_none() && give.spent_by.is_empty() {
             let options = self.context.sync_options_for_contract();
-            self.give.online()?.find_setback(&mut give, &mut self.file.state.funding, amount, options)?;
+            let SwapState { funding, confirmations, .. } = &mut self.file.state;
+            self.give.online()?.find_setback(&mut give, funding, amount, *confirmations, options)?;
         }
         if !give.unspent.is_empty() {
             let name = self.name();
