@@ -46,7 +46,8 @@ fn replacing_a_payment_needs_consent() {
     // The same payment again replaces nothing.
     for command in [&["partial", "broadcast", "rent"][..], &["broadcast", &hex_of(&home, "rent")]] {
         let again = alice(&home, command);
-        assert_eq!((again.code, again.stderr.as_str()), (0, ""), "{again:?}");
+        let note = format!("note: the node already has {rent}, so this command makes no second payment\n");
+        assert_eq!((again.code, again.stderr), (0, note));
     }
     assert_eq!(waiting(&node), [rent.as_str()]);
     let replaced = alice(&home, &["partial", "broadcast", "wine", "--replace"]);

@@ -65,6 +65,9 @@ fn send_own(
         note_confirmed(context, txid);
         return Ok(());
     }
+    if synced.view().has(&txid) {
+        context.notices.note(format_args!("the node already has {txid}, so this command makes no second payment"));
+    }
 
     let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(synced), transaction)?;
     allow(&replaced, replacement)?;

@@ -36,7 +36,7 @@ use crate::program::options::{parse_rate, parse_send_amount};
 use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
 use crate::program::{Context, ProgramError, Result, prompt};
-use crate::sources::Scope;
+use crate::sources::{NodesError, Scope};
 
 #[derive(Debug, Subcommand)]
 pub enum PartialCommand {
@@ -426,8 +426,11 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             match context.open_without_asking() {
                 Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, options.replacement)?,
                 None => {
-                    warn_if_closed(context);
-                    send_foreign(context, &params, &mut nodes, &transaction, options.replacement)?;
+                    let sent = send_foreign(context, &params, &mut nodes, &transaction, options.replacement);
+                    if matches!(sent, Ok(()) | Err(WalletError::Nodes(NodesError::Unanswered { .. }))) {
+                        warn_if_closed(context);
+                    }
+                    sent?;
                 }
             }
             transaction.txid()
