@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Input, Transaction};
 use tally_primitives::units::Amount;
 
-use super::Wallet;
-use crate::ledger::{Record, spends_any};
+use super::chain_data::ChainData;
+use crate::ledger::{Record, State, spends_any};
 use crate::sources::{MAX_ADDRESSES, Nodes, NodesError, Result, read_history};
 
 /// A search reads at most this many transactions. Most addresses are used only once.
@@ -17,59 +18,77 @@ pub(super) const MAX_READ: usize = 200;
 const MAX_SUCCESSORS: usize = 10;
 
 /// The transactions of locks that are not the wallet's addresses: policies, swept keys, and people who paid the wallet.
-#[derive(Default)]
+/// It asks about each lock once, so each sync needs a new one.
+#[derive(Debug, Default)]
 pub(super) struct ForeignHistory {
     pub records: BTreeMap<Txid, Record>,
-    /// The transactions that spend from each lock, the oldest first.
+    /// The transactions that spend from each lock, the oldest first. A node adds up the locks of one question, so those
+    /// that spend from another of them and pay this one are here too.
     pub spenders: BTreeMap<LockHash, Vec<Txid>>,
 }
 
 impl ForeignHistory {
-    pub fn fetch(&mut self, wallet: &Wallet, nodes: &mut Nodes, locks: BTreeSet<LockHash>) -> Result<()> {
-        self.spenders.extend(locks.iter().map(|lock| (*lock, Vec::new())));
-        for part in wallet.addresses_of(&locks).chunks(MAX_ADDRESSES) {
-            for entry in read_history(nodes, part)? {
+    pub fn fetch(&mut self, nodes: &mut Nodes, prefix: &AddressPrefix, locks: &BTreeSet<LockHash>) -> Result<()> {
+        let unknown = locks.iter().filter(|lock| !self.spenders.contains_key(lock));
+        let addresses: Vec<Address> = unknown.map(|lock| Address::new(prefix.clone(), *lock)).collect();
+
+        for part in addresses.chunks(MAX_ADDRESSES) {
+            let history = read_history(nodes, part)?;
+            self.spenders.extend(part.iter().map(|address| (address.lock, Vec::new())));
+
+            for entry in history {
                 for address in entry.addresses.iter().filter(|_| entry.spent > Amount::ZERO) {
                     self.spenders.entry(address.lock).or_default().push(entry.txid);
                 }
-                self.records.insert(entry.txid, Record::of(entry, Vec::new()));
+                if entry.spent > Amount::ZERO || !self.records.contains_key(&entry.txid) {
+                    self.records.insert(entry.txid, Record::of(entry, Vec::new()));
+                }
             }
         }
         Ok(())
     }
-}
 
-/// The transactions of the wallet's policies. Light mode finds none.
-pub(super) fn policy_records(wallet: &Wallet, nodes: &mut Nodes) -> Result<Vec<Record>> {
-    let mut found = ForeignHistory::default();
-    if nodes.light_client().is_none() {
-        found.fetch(wallet, nodes, wallet.file.state().policies.keys().copied().collect())?;
+    /// The transactions that spend from the wallet's policies. Light mode finds none.
+    pub fn policy_payments(&mut self, nodes: &mut Nodes, prefix: &AddressPrefix, state: &State) -> Result<Vec<Record>> {
+        if nodes.light_client().is_some() {
+            return Ok(Vec::new());
+        }
+        let locks = state.policies.keys().copied().collect();
+        self.fetch(nodes, prefix, &locks)?;
+
+        let txids: BTreeSet<&Txid> = locks.iter().flat_map(|lock| &self.spenders[lock]).collect();
+        Ok(txids.into_iter().map(|txid| self.records[txid].clone()).collect())
     }
-    Ok(found.records.into_values().collect())
+
+    /// Searches the payer's addresses for another transaction that spends a coin of `payment`. This needs a node.
+    pub fn rival_of(
+        &mut self,
+        nodes: &mut Nodes,
+        prefix: &AddressPrefix,
+        payment: &Transaction,
+    ) -> Result<Option<Transaction>> {
+        let locks = payment.inputs.iter().map(lock_of).collect();
+        self.fetch(nodes, prefix, &locks)?;
+
+        let txid = payment.txid();
+        let suspects = locks.iter().flat_map(|lock| &self.spenders[lock]).rev().copied();
+        find_rival(nodes, &payment.inputs, suspects.filter(|suspect| *suspect != txid))
+    }
 }
 
-/// The transaction that pays the same addresses of this wallet as `payment`, and spends one of its coins.
+/// The transaction that has an address of this wallet in common with `payment`, and spends one of its coins.
 pub(super) fn successor_of(
-    wallet: &Wallet,
+    chain: &ChainData,
     nodes: &mut Nodes,
     payment: &Transaction,
     waiting: &[Record],
 ) -> Option<Transaction> {
-    let paths: Vec<_> =
-        payment.outputs.iter().filter_map(|output| wallet.chain.addresses.path_of(&output.lock)).collect();
+    let locks = payment.outputs.iter().map(|output| output.lock).chain(payment.inputs.iter().map(lock_of));
+    let paths: Vec<_> = locks.filter_map(|lock| chain.addresses.path_of(&lock)).collect();
+
     let touches = |record: &&Record| record.paths.iter().any(|path| paths.contains(path));
-    let suspects = waiting.iter().chain(wallet.chain.ledger.records()).filter(touches).map(|record| record.txid);
+    let suspects = waiting.iter().chain(chain.ledger.records()).filter(touches).map(|record| record.txid);
     find_rival(nodes, &payment.inputs, suspects.take(MAX_SUCCESSORS)).ok()?
-}
-
-/// Searches the payer's addresses for another transaction that spends a coin of `payment`. This needs a node.
-pub(super) fn rival_of(wallet: &Wallet, nodes: &mut Nodes, payment: &Transaction) -> Result<Option<Transaction>> {
-    let mut payer = ForeignHistory::default();
-    payer.fetch(wallet, nodes, payment.inputs.iter().map(lock_of).collect())?;
-
-    let txid = payment.txid();
-    let suspects = payer.spenders.into_values().flatten().rev().filter(|suspect| *suspect != txid);
-    find_rival(nodes, &payment.inputs, suspects)
 }
 
 /// The first of these transactions that spends a coin of these inputs.

@@ -6,7 +6,8 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 
 use super::Wallet;
-use crate::ledger::{ChangeSet, NotedPayment};
+use crate::keys::{Addresses, Keychain};
+use crate::ledger::{ChangeSet, NotedPayment, State};
 use crate::orders::{Book, Order};
 use crate::policies::UnixTime;
 use crate::sources::Nodes;
@@ -17,21 +18,21 @@ pub(super) fn inherit_notes(wallet: &Wallet, book: &Book, order: &Order, txid: T
     let mut changes = ChangeSet::default();
     for other in order.attempts().iter().filter(|attempt| attempt.txid != txid) {
         if let Some((old, new)) = graph.get(&other.txid).zip(graph.get(&txid)) {
-            changes.merge(pass_on_notes(wallet, old, new));
+            changes.merge(pass_on_notes(wallet.file.state(), &wallet.chain.addresses, old, new));
         }
     }
     changes
 }
 
 /// Copies the notes of `old` to its replacement. A cancellation does not get the payment's label.
-pub(super) fn pass_on_notes(wallet: &Wallet, old: &Transaction, new: &Transaction) -> ChangeSet {
-    let state = wallet.file.state();
+pub(super) fn pass_on_notes(state: &State, own: &Addresses, old: &Transaction, new: &Transaction) -> ChangeSet {
     let old_txid = old.txid();
     let new_txid = new.txid();
     let mut changes = ChangeSet::default();
 
+    let is_change = |lock: &LockHash| own.path_of(lock).is_some_and(|path| path.keychain == Keychain::Change);
     let locks = |transaction: &Transaction| -> BTreeSet<LockHash> {
-        transaction.outputs.iter().map(|output| output.lock).filter(|lock| !wallet.is_change(lock)).collect()
+        transaction.outputs.iter().map(|output| output.lock).filter(|lock| !is_change(lock)).collect()
     };
     if let Some(label) = state.transaction_labels.get(&old_txid)
         && !state.transaction_labels.contains_key(&new_txid)

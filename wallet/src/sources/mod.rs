@@ -5,6 +5,7 @@ mod package;
 mod scan;
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
@@ -137,6 +138,18 @@ impl Nodes {
             Nodes::Rpc(nodes) => nodes.nodes.iter_mut().for_each(|node| node.client.limit_calls(limit)),
             Nodes::Light(client) => client.limit_calls(limit),
         }
+    }
+
+    /// Runs `work`, and fetches each transaction only once for it. Afterwards the node may have lost one.
+    pub fn fetching_once<T>(&mut self, work: impl FnOnce(&mut Nodes) -> T) -> T {
+        if let Nodes::Rpc(nodes) = self {
+            nodes.fetched = Fetched { free_bytes: MAX_FETCHED_BYTES, ..Fetched::default() };
+        }
+        let result = work(self);
+        if let Nodes::Rpc(nodes) = self {
+            nodes.fetched = Fetched::default();
+        }
+        result
     }
 
     /// Asks the node that answered last. If it cannot be reached or is still starting, asks the next one. Any answer is final, also an error:
@@ -303,8 +316,18 @@ pub struct RpcNodes {
     is_compared: bool,
     /// See [`RpcNodes::with_one`].
     is_bound: bool,
+    fetched: Fetched,
     events: EventSink,
 }
+
+/// See [`Nodes::fetching_once`].
+#[derive(Debug, Default)]
+struct Fetched {
+    transactions: BTreeMap<Txid, Transaction>,
+    free_bytes: usize,
+}
+
+const MAX_FETCHED_BYTES: usize = 8 << 20;
 
 #[derive(Debug)]
 struct Node {
@@ -341,6 +364,7 @@ impl RpcNodes {
             genesis: params.genesis_hash(),
             is_compared: false,
             is_bound: false,
+            fetched: Fetched::default(),
             events,
         }
     }
@@ -371,9 +395,19 @@ impl RpcNodes {
     }
 
     fn raw_transaction(&mut self, txid: &Txid) -> Result<Transaction> {
+        if let Some(known) = self.fetched.transactions.get(txid) {
+            return Ok(known.clone());
+        }
+
         let hex: String = self.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(0)]))?;
         match encode::decode_hex::<Transaction>(&hex, MAX_ENCODED_SIZE) {
-            Ok(transaction) if transaction.txid() == *txid => Ok(transaction),
+            Ok(transaction) if transaction.txid() == *txid => {
+                if let Some(rest) = self.fetched.free_bytes.checked_sub(hex.len() / 2) {
+                    self.fetched.free_bytes = rest;
+                    self.fetched.transactions.insert(*txid, transaction.clone());
+                }
+                Ok(transaction)
+            }
             _ => {
                 let reasons = vec![format!("the node's answer is not transaction {txid}")];
                 Err(NodesError::Unreachable { reasons, testnet: None, is_running: true })

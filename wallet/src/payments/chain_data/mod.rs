@@ -55,6 +55,11 @@ impl ChainData {
         self.excerpt_for
     }
 
+    /// Whether the ledger differs from the cache in more than its tip.
+    pub fn has_new_transactions(&self) -> bool {
+        self.ledger.is_worth_writing(self.ledger.blocks.last().copied())
+    }
+
     /// Replaces the addresses and the ledger by those on disk.
     pub fn load(&mut self, file: &WalletFile, account: &Account, params: &Params) {
         self.excerpt_for = None;

@@ -31,6 +31,7 @@ pub fn list_entries(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes) ->
 fn absent_entries(wallet: &Wallet, synced: &SyncedState, present: &[Entry]) -> Vec<Entry> {
     let mut ended = wallet.file.state().ended.clone();
     ended.extend(synced.snapshot.changes.ended.iter().filter_map(|(txid, new)| Some((*txid, new.clone()?))));
+    ended.retain(|txid, _| synced.snapshot.changes.ended.get(txid) != Some(&None));
 
     let review = synced.review();
     let is_shown = |attempt: &&Attempt| attempt.is_unanswered() || attempt.was_accepted();

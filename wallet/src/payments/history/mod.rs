@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use tally_primitives::hash::{LockHash, Txid};
 
-use super::lookup::policy_records;
+use super::lookup::ForeignHistory;
 use super::{SyncedState, Wallet};
 use crate::orders::OrderId;
 use crate::policies::UnixTime;
@@ -35,7 +35,8 @@ pub fn find_settlement(
     nodes: &mut Nodes,
     order: OrderId,
 ) -> Result<Option<Txid>, NodesError> {
-    let of_policies = policy_records(wallet, nodes)?;
+    let of_policies =
+        ForeignHistory::default().policy_payments(nodes, &wallet.params.address_prefix, wallet.file.state())?;
     let confirmed = wallet.chain.ledger.records().chain(&of_policies).filter(|record| record.height.is_some());
     Ok(synced.book().find_settlement(order, confirmed.map(|record| record.txid)))
 }

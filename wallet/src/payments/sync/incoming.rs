@@ -1,15 +1,22 @@
 //! Payments from others. The payer can replace one while it is unconfirmed, and a reorganisation can take it out of the chain.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::mem;
+
 use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::hash::Txid;
+use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use crate::events::PaymentEvent;
-use crate::ledger::{ChangeSet, EndedPayment, NotedPayment, Record, Snapshot, saturating_sum};
-use crate::orders::{FINAL_DEPTH, Place};
+use crate::keys::Addresses;
+use crate::ledger::{ChangeSet, EndedPayment, Ledger, NotedPayment, Record, Snapshot, State, saturating_sum, spends};
+use crate::orders::{Book, FINAL_DEPTH, Place};
+use crate::payments::chain_data::ChainData;
 use crate::payments::dates::Dates;
-use crate::payments::lookup::{rival_of, successor_of};
+use crate::payments::lookup::{ForeignHistory, lock_of, successor_of};
 use crate::payments::notes::pass_on_notes;
 use crate::payments::{SyncedState, Wallet};
 use crate::policies::UnixTime;
@@ -22,192 +29,247 @@ const NOTED_SECONDS: u32 = 14 * 24 * 60 * 60;
 const MAX_WATCHED: usize = 50;
 const MAX_WATCHED_BYTES: usize = 10_000;
 
+/// When a block pays the wallet, a sync asks about at most this many lost payments of the same amount.
+const MAX_RECHECKED: usize = 10;
+
 /// Reports payments that have left the chain or are back, and moves the owner's notes to replacements.
-pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes) -> ChangeSet {
-    let snapshot = &synced.snapshot;
-    let mut changes = ChangeSet::default();
+pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &mut SyncedState, nodes: &mut Nodes) -> ChangeSet {
+    let vanished = wallet.chain.ledger.take_vanished(&synced.snapshot.waiting);
+    let mut incoming = Incoming {
+        payers: mem::take(&mut synced.foreign),
+        state: wallet.file.state(),
+        chain: &wallet.chain,
+        params: &wallet.params,
+        book: synced.book(),
+        snapshot: &synced.snapshot,
+        nodes,
+        changes: ChangeSet::default(),
+    };
 
-    let vanished = wallet.chain.ledger.take_vanished(&snapshot.waiting);
-    let ended = &wallet.file.state().ended;
-    let is_incoming = |txid: &Txid| synced.book().order_with(txid).is_none();
-    for record in vanished.iter().filter(|record| is_incoming(&record.txid) && !ended.contains_key(&record.txid)) {
-        if !snapshot.is_behind {
-            report_vanished(wallet, nodes, record, snapshot, &mut changes);
-        }
-    }
+    incoming.report_vanished(vanished);
+    incoming.report_returned();
+    incoming.watch_new();
+    incoming.follow_watched();
 
-    let records = snapshot.waiting.iter().chain(wallet.chain.ledger.records()).filter(|_| !ended.is_empty());
-    for txid in records.map(|record| record.txid).filter(|txid| ended.contains_key(txid) && is_incoming(txid)) {
-        changes.ended.insert(txid, None);
-        changes.news.push(format!("note: the lost payment {txid} is back"));
-    }
-
-    watch_unconfirmed(wallet, synced, nodes, &mut changes);
-    follow_notes(wallet, synced, nodes, &mut changes);
+    let Incoming { payers, changes, .. } = incoming;
+    synced.foreign = payers;
     changes
 }
 
-/// Warns once about a payment that a reorganisation took out of the chain, unless its replacement brings the same money.
-fn report_vanished(wallet: &Wallet, nodes: &mut Nodes, old: &Record, snapshot: &Snapshot, changes: &mut ChangeSet) {
-    let noted = wallet.file.state().noted.get(&old.txid);
-    if let Some(new) = noted.and_then(|noted| successor_of(wallet, nodes, &noted.transaction, &snapshot.waiting))
-        && received_in(wallet, &new) >= old.received
-    {
-        return;
-    }
-
-    let is_other = |record: &&Record| !record.is_ours() && record.paths.iter().any(|path| old.paths.contains(path));
-    let other = snapshot.waiting.iter().find(is_other);
-    let other = other.map(|other| format!(". {} pays the same address, perhaps in its place", other.txid));
-    let received = old.received.checked_sub(old.spent).unwrap_or_default();
-    let paid = old.spent.checked_sub(saturating_sum([old.received, old.fee])).unwrap_or_default();
-    changes.news.push(format!(
-        "warning: the payment {} of {} TALLY is lost: a reorganisation took it out of the chain{}; look at `wallet history`",
-        old.txid,
-        received.max(paid),
-        other.unwrap_or_default()
-    ));
-    let time = Dates::ask(nodes, &wallet.params).of(old.height, old.time);
-    let ended = EndedPayment { time, received, paid, replaced_by: None, is_reorganised: true, is_dropped: false };
-    changes.ended.insert(old.txid, Some(ended));
+struct Incoming<'a> {
+    state: &'a State,
+    chain: &'a ChainData,
+    params: &'a Params,
+    book: &'a Book,
+    snapshot: &'a Snapshot,
+    nodes: &'a mut Nodes,
+    payers: ForeignHistory,
+    changes: ChangeSet,
 }
 
-/// Remembers unconfirmed payments. After a double spend no node may have them, and the owner must still see the loss.
-fn watch_unconfirmed(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes, changes: &mut ChangeSet) {
-    // Light mode does not see what else spends the payer's coins.
-    if nodes.light_client().is_some() {
-        return;
-    }
-
-    let noted = &wallet.file.state().noted;
-    let is_new = |record: &&Record| {
-        !record.is_ours() && synced.book().order_with(&record.txid).is_none() && !noted.contains_key(&record.txid)
-    };
-    for record in synced.snapshot.waiting.iter().filter(is_new).take(MAX_WATCHED.saturating_sub(noted.len())) {
-        if let Ok(transaction) = nodes.raw_transaction(&record.txid)
-            && transaction.encoded_size() <= MAX_WATCHED_BYTES
-        {
-            changes.noted.insert(record.txid, Some(NotedPayment { time: UnixTime::now(), transaction }));
+impl Incoming<'_> {
+    /// Warns once about each payment that a reorganisation took out of the chain, unless its fee bump pays it.
+    fn report_vanished(&mut self, mut vanished: Vec<Record>) {
+        vanished.retain(|old| {
+            !self.snapshot.is_behind && !self.is_reported(&old.txid) && self.find_bump(&old.txid).is_none()
+        });
+        if vanished.is_empty() {
+            return;
         }
-    }
-}
 
-fn has_note(wallet: &Wallet, txid: &Txid) -> bool {
-    let state = wallet.file.state();
-    state.transaction_labels.contains_key(txid)
-        || state.frozen.iter().chain(state.coin_labels.keys()).any(|coin| coin.txid == *txid)
-}
+        let dates = Dates::ask(self.nodes, self.params);
+        for old in vanished {
+            let is_other =
+                |record: &&Record| !record.is_ours() && record.paths.iter().any(|path| old.paths.contains(path));
+            let other = self.snapshot.waiting.iter().find(is_other);
+            let other = other.map(|other| format!(". {} pays the same address, perhaps in its place", other.txid));
+            let reason = format!("a reorganisation took it out of the chain{}", other.unwrap_or_default());
 
-fn follow_notes(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes, changes: &mut ChangeSet) {
-    let snapshot = &synced.snapshot;
-    let state = wallet.file.state();
-    let recent = wallet.chain.ledger.since(Height::new(snapshot.height.get().saturating_sub(FINAL_DEPTH - 1)));
-    for record in
-        snapshot.waiting.iter().chain(recent).filter(|record| !record.is_ours() && has_note(wallet, &record.txid))
-    {
-        if !state.noted.contains_key(&record.txid)
-            && let Ok(transaction) = nodes.raw_transaction(&record.txid)
-        {
-            changes.noted.insert(record.txid, Some(NotedPayment { time: UnixTime::now(), transaction }));
+            let received = old.received.checked_sub(old.spent).unwrap_or_default();
+            let paid = old.spent.checked_sub(saturating_sum([old.received, old.fee])).unwrap_or_default();
+            let loss = EndedPayment { paid, is_reorganised: true, ..loss_of(received, dates.of(old.height, old.time)) };
+            self.report_loss(old.txid, loss, &reason);
         }
     }
 
-    for (txid, old) in &state.noted {
-        let record = snapshot.waiting.iter().chain(wallet.chain.ledger.records()).find(|found| found.txid == *txid);
-        let is_over = match record {
-            Some(record) if has_note(wallet, txid) => Place::at(record.height, snapshot.height) == Place::Final,
-            // The ledger notices if a confirmed payment leaves the chain.
-            Some(record) => record.height.is_some(),
-            None => {
-                follow_absent(wallet, synced, nodes, old, changes)
-                    || old.time.0.saturating_add(NOTED_SECONDS) < UnixTime::now().0
+    /// A lost payment may come back, itself or as its fee bump.
+    fn report_returned(&mut self) {
+        let Incoming { state, chain, book, snapshot, .. } = *self;
+        if state.ended.is_empty() {
+            return;
+        }
+
+        let present = snapshot.waiting.iter().chain(chain.ledger.records()).map(|record| record.txid);
+        for txid in present.filter(|txid| state.ended.contains_key(txid) && book.order_with(txid).is_none()) {
+            self.changes.ended.insert(txid, None);
+            self.changes.news.push(format!("note: the lost payment {txid} is back"));
+        }
+
+        let recent = recent_records(&chain.ledger, snapshot).filter(|_| chain.has_new_transactions());
+        let amounts: BTreeSet<Amount> =
+            recent.filter(|record| !record.is_ours()).map(|record| record.received).collect();
+        let mut losses = Vec::from_iter(&state.ended);
+        losses.retain(|(txid, loss)| {
+            loss.replaced_by.is_none() && amounts.contains(&loss.received) && !self.changes.ended.contains_key(txid)
+        });
+        losses.sort_by_key(|(_, loss)| Reverse(loss.time));
+
+        for (txid, _) in losses.into_iter().take(MAX_RECHECKED) {
+            if let Some(bump) = self.find_bump(txid) {
+                self.changes.ended.insert(*txid, None);
+                self.changes.news.push(format!("note: the lost payment {txid} is back as {bump}, with another fee"));
             }
-        };
-        if is_over {
-            changes.noted.insert(*txid, None);
         }
+    }
+
+    /// Remembers the payments that are unconfirmed or have a note. After a double spend no node may have them, and the
+    /// owner must still see the loss.
+    fn watch_new(&mut self) {
+        let Incoming { state, chain, book, snapshot, .. } = *self;
+        // Light mode does not see what else spends the payer's coins.
+        let mut room =
+            if self.nodes.light_client().is_some() { 0 } else { MAX_WATCHED.saturating_sub(state.noted.len()) };
+
+        let records = snapshot.waiting.iter().chain(recent_records(&chain.ledger, snapshot));
+        for Record { txid, height, .. } in
+            records.filter(|record| !record.is_ours() && !state.noted.contains_key(&record.txid))
+        {
+            let has_note = has_note(state, txid);
+            let is_watched = room > 0 && height.is_none() && book.order_with(txid).is_none();
+            room -= usize::from(is_watched);
+
+            if (has_note || is_watched)
+                && let Ok(transaction) = self.nodes.raw_transaction(txid)
+                && (has_note || transaction.encoded_size() <= MAX_WATCHED_BYTES)
+            {
+                self.changes.noted.insert(*txid, Some(NotedPayment { time: UnixTime::now(), transaction }));
+            }
+        }
+    }
+
+    fn follow_watched(&mut self) {
+        let Incoming { state, chain, snapshot, .. } = *self;
+        for (txid, old) in &state.noted {
+            let record = snapshot.waiting.iter().chain(chain.ledger.records()).find(|found| found.txid == *txid);
+            let is_over = match record {
+                Some(record) if has_note(state, txid) => Place::at(record.height, snapshot.height) == Place::Final,
+                // The ledger notices if a confirmed payment leaves the chain.
+                Some(record) => record.height.is_some(),
+                None => self.follow_absent(old) || old.time.0.saturating_add(NOTED_SECONDS) < UnixTime::now().0,
+            };
+            if is_over {
+                self.changes.noted.insert(*txid, None);
+            }
+        }
+    }
+
+    /// Finds out why the node lacks a payment. Returns whether the wallet can forget the payment.
+    fn follow_absent(&mut self, old: &NotedPayment) -> bool {
+        // The node may only have restarted, or the payment has not reached it yet.
+        if old.transaction.inputs.iter().all(|input| self.nodes.is_unspent(input.outpoint) == Some(true)) {
+            return false;
+        }
+
+        let txid = old.transaction.txid();
+        if let Some(new) = successor_of(self.chain, self.nodes, &old.transaction, &self.snapshot.waiting) {
+            self.report_double_spend(old, &new);
+            self.changes.merge(pass_on_notes(self.state, &self.chain.addresses, &old.transaction, &new));
+            if has_note(self.state, &txid) {
+                self.changes.noted.insert(new.txid(), Some(NotedPayment { time: old.time, transaction: new }));
+            }
+            return true;
+        }
+
+        if self.snapshot.is_behind || self.state.ended.contains_key(&txid) {
+            return false;
+        }
+        let Ok(rival) = self.payers.rival_of(self.nodes, &self.params.address_prefix, &old.transaction) else {
+            return false;
+        };
+        if let Some(rival) = rival {
+            self.report_double_spend(old, &rival);
+        }
+
+        // A note waits for a later replacement.
+        !has_note(self.state, &txid)
+    }
+
+    /// Warns once about a payment that has lost against `winner`, unless the payer has only raised the fee.
+    fn report_double_spend(&mut self, old: &NotedPayment, winner: &Transaction) {
+        let own = &self.chain.addresses;
+        let txid = old.transaction.txid();
+
+        if !self.is_reported(&txid) && !is_fee_bump(own, &old.transaction, winner) {
+            let loss = loss_of(received_in(own, &old.transaction), old.time);
+            self.report_loss(txid, loss, &format!("{} spends the same coin", winner.txid()));
+        }
+    }
+
+    fn report_loss(&mut self, txid: Txid, loss: EndedPayment, reason: &str) {
+        let amount = loss.received.max(loss.paid);
+        let warning =
+            format!("warning: the payment {txid} of {amount} TALLY is lost: {reason}; look at `wallet history`");
+        self.changes.news.push(warning);
+        self.changes.ended.insert(txid, Some(loss));
+    }
+
+    /// The orders report their own attempts.
+    fn is_reported(&self, txid: &Txid) -> bool {
+        self.state.ended.contains_key(txid)
+            || self.changes.ended.contains_key(txid)
+            || self.book.order_with(txid).is_some()
+    }
+
+    /// The transaction that makes the same payment as one that is gone. The wallet file does not keep a confirmed
+    /// payment, but a node that had its block still does.
+    fn find_bump(&mut self, txid: &Txid) -> Option<Txid> {
+        let own = &self.chain.addresses;
+        if let Ok(fate) = self.nodes.ask(|node| node.transaction_fate(txid, None))
+            && let Some(winner) = fate.lost_to
+        {
+            return is_fee_bump(own, &fate.transaction, &winner.transaction).then_some(winner.txid);
+        }
+
+        let old = match self.state.noted.get(txid) {
+            Some(noted) => noted.transaction.clone(),
+            None => self.nodes.light_client()?.transactions()?.forgotten(txid)?.clone(),
+        };
+        let winner = successor_of(self.chain, self.nodes, &old, &self.snapshot.waiting)?;
+        is_fee_bump(own, &old, &winner).then(|| winner.txid())
     }
 }
 
-/// Finds out why the node lacks a payment. Returns whether the wallet can forget the payment.
-fn follow_absent(
-    wallet: &Wallet,
-    synced: &SyncedState,
-    nodes: &mut Nodes,
-    old: &NotedPayment,
-    changes: &mut ChangeSet,
-) -> bool {
-    // The node may only have restarted, or the payment has not reached it yet.
-    if old.transaction.inputs.iter().all(|input| nodes.is_unspent(input.outpoint) == Some(true)) {
-        return false;
-    }
-
-    let txid = old.transaction.txid();
-    if let Some(new) = successor_of(wallet, nodes, &old.transaction, &synced.snapshot.waiting) {
-        report_double_spend(wallet, synced, old, &new, changes);
-        changes.merge(pass_on_notes(wallet, &old.transaction, &new));
-        if has_note(wallet, &txid) {
-            changes.noted.insert(new.txid(), Some(NotedPayment { time: old.time, transaction: new }));
-        }
+/// Whether `winner`, which spends a coin of `loser`, makes the same payment as far as this wallet is concerned.
+fn is_fee_bump(own: &Addresses, loser: &Transaction, winner: &Transaction) -> bool {
+    let is_from_copy = loser.inputs.iter().any(|input| own.contains(&lock_of(input)));
+    let conflict = Conflict { loser, winner, was_confirmed: false };
+    if conflict.outcome_for_payer(|lock| own.contains(lock) == is_from_copy) == Outcome::Replaced {
         return true;
     }
 
-    if synced.snapshot.is_behind || wallet.file.state().ended.contains_key(&txid) {
-        return false;
-    }
-    let Ok(rival) = rival_of(wallet, nodes, &old.transaction) else { return false };
-    if let Some(rival) = rival {
-        report_double_spend(wallet, synced, old, &rival, changes);
-    }
-
-    // A note waits for a later replacement.
-    !has_note(wallet, &txid)
-}
-
-/// Warns once about a payment that has lost against `winner`, unless the payer has only raised the fee.
-fn report_double_spend(
-    wallet: &Wallet,
-    synced: &SyncedState,
-    old: &NotedPayment,
-    winner: &Transaction,
-    changes: &mut ChangeSet,
-) {
-    let txid = old.transaction.txid();
-    let is_reported = wallet.file.state().ended.contains_key(&txid) || changes.ended.contains_key(&txid);
-    if is_reported || synced.book().order_with(&txid).is_some() {
-        return;
-    }
-
-    let received = received_in(wallet, &old.transaction);
-    let conflict = Conflict { loser: &old.transaction, winner, was_confirmed: false };
-    let outcome = conflict.outcome_for_payer(|lock| !wallet.is_mine(lock));
-
     // A payment without change takes its higher fee from the amount.
-    let spends = |coin| winner.inputs.iter().any(|input| input.outpoint == coin);
-    let has_all_coins = old.transaction.inputs.iter().all(|input| spends(input.outpoint));
-    let pays_only_us = winner.outputs.iter().all(|output| wallet.is_mine(&output.lock));
-    if outcome == Outcome::Replaced || (has_all_coins && pays_only_us) || received_in(wallet, winner) >= received {
-        return;
-    }
-
-    changes.news.push(format!(
-        "warning: the payment {txid} of {received} TALLY is lost: {} spends the same coin; look at `wallet history`",
-        winner.txid()
-    ));
-    let ended = EndedPayment {
-        time: old.time,
-        received,
-        paid: Amount::ZERO,
-        replaced_by: None,
-        is_reorganised: false,
-        is_dropped: false,
-    };
-    changes.ended.insert(txid, Some(ended));
+    let has_all_coins = loser.inputs.iter().all(|input| spends(winner, input.outpoint));
+    let pays_only_us = winner.outputs.iter().all(|output| own.contains(&output.lock));
+    !is_from_copy && (has_all_coins && pays_only_us || received_in(own, winner) >= received_in(own, loser))
 }
 
-fn received_in(wallet: &Wallet, transaction: &Transaction) -> Amount {
-    let received = transaction.outputs.iter().filter(|output| wallet.is_mine(&output.lock));
+fn received_in(own: &Addresses, transaction: &Transaction) -> Amount {
+    let received = transaction.outputs.iter().filter(|output| own.contains(&output.lock));
     saturating_sum(received.map(|output| output.value))
+}
+
+fn loss_of(received: Amount, time: UnixTime) -> EndedPayment {
+    EndedPayment { time, received, paid: Amount::ZERO, replaced_by: None, is_reorganised: false, is_dropped: false }
+}
+
+/// The transactions in blocks that are not final.
+fn recent_records<'a>(ledger: &'a Ledger, snapshot: &Snapshot) -> impl Iterator<Item = &'a Record> {
+    ledger.since(Height::new(snapshot.height.get().saturating_sub(FINAL_DEPTH - 1)))
+}
+
+fn has_note(state: &State, txid: &Txid) -> bool {
+    state.transaction_labels.contains_key(txid)
+        || state.frozen.iter().chain(state.coin_labels.keys()).any(|coin| coin.txid == *txid)
 }
 
 /// Reports the news about incoming payments that the owner has not seen yet, and marks them as seen.

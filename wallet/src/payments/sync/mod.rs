@@ -88,7 +88,8 @@ impl OnlineWallet {
 impl Wallet {
     /// Asks a node what has happened to the wallet, and remembers what is useful the next time.
     pub fn sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
-        let synced = catch_up(self, nodes, options).inspect_err(|_| self.report_unanswered())?;
+        let synced =
+            nodes.fetching_once(|nodes| catch_up(self, nodes, options)).inspect_err(|_| self.report_unanswered())?;
 
         self.file.remember(&synced.snapshot.changes);
         self.save_cache(&synced.snapshot);
@@ -98,7 +99,8 @@ impl Wallet {
     /// Locks the wallet, then syncs. It fails if the wallet file cannot be written.
     pub fn lock_and_sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<LockedState> {
         let lock = self.lock()?;
-        let synced = catch_up(self, nodes, options).inspect_err(|_| self.report_unanswered())?;
+        let synced =
+            nodes.fetching_once(|nodes| catch_up(self, nodes, options)).inspect_err(|_| self.report_unanswered())?;
 
         self.file.update_locked(&lock, &synced.snapshot.changes)?;
         self.save_cache(&synced.snapshot);

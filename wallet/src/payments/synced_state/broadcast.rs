@@ -14,7 +14,6 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
 use super::LockedState;
-use super::substitutes::earlier_payments;
 use crate::events::FileEvent;
 use crate::files::failpoint;
 use crate::ledger::{ChangeSet, OwnedCoin};
@@ -76,7 +75,7 @@ impl LockedState {
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
             &signed.command
         {
-            circumstances.earlier_payments = earlier_payments(wallet, nodes, &self.snapshot, terms);
+            circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
         }
 
         let added = self.synced.book.add_attempt(&self.synced.view, signed, &circumstances);

@@ -17,6 +17,7 @@ mod substitutes;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 
+use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 use crate::ledger::Snapshot;
@@ -36,6 +37,7 @@ pub struct SyncedState {
     view: View,
     blind_spots: Vec<BlindSpot>,
     earlier_doubts: Vec<OrderId>,
+    pub(super) foreign: ForeignHistory,
 }
 
 impl SyncedState {

@@ -60,7 +60,8 @@ fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut 
     let contracts =
         wallet.policies().filter_map(|known| Some((known.policy.hash(), contract_command(known)?))).collect();
     let mut facts = Facts { now: UnixTime::now(), contracts, ..Facts::default() };
-    let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts)?;
+    let mut foreign = ForeignHistory::default();
+    let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts, &mut foreign)?;
 
     if nodes.light_client().is_some() {
         let is_hidden =
@@ -79,7 +80,7 @@ fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut 
 
     let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
     let earlier_doubts = book.doubts();
-    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_doubts };
+    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_doubts, foreign };
     synced.find_own_payments(wallet, nodes)?;
     Ok(synced)
 }
@@ -91,6 +92,7 @@ fn build_view(
     snapshot: &Snapshot,
     book: &mut Book,
     facts: &mut Facts,
+    foreign: &mut ForeignHistory,
 ) -> Result<View> {
     if book.orders().is_empty() {
         return Ok(View::default());
@@ -101,12 +103,12 @@ fn build_view(
     let parents = stored.clone().flat_map(|txid| book.graph().inputs(txid)).map(|coin| coin.txid);
     let own = snapshot.waiting.iter().chain(wallet.chain.ledger.find(&stored.copied().chain(parents).collect()));
     let mut records: BTreeMap<Txid, &Record> = own.map(|record| (record.txid, record)).collect();
-    let foreign = ask_about_foreign(wallet, nodes, book, &records, snapshot.height)?;
+    *foreign = ask_about_foreign(wallet, nodes, book, &records, snapshot.height)?;
     records.extend(foreign.records.iter().map(|(txid, record)| (*txid, record)));
     let mut view = locate(book, |txid| records.get(txid).copied(), snapshot.height);
 
     // Who has spent the coins of those that the node lacks?
-    let mut rivals = find_missing(wallet, nodes, snapshot, book, &mut view, &records, &foreign)?;
+    let mut rivals = find_missing(wallet, nodes, snapshot, book, &mut view, &records, foreign)?;
     let own_rivals = wallet.chain.ledger.find(&rivals.iter().map(Transaction::txid).collect());
     records.extend(own_rivals.into_iter().map(|record| (record.txid, record)));
     for record in rivals.iter().filter_map(|rival| records.get(&rival.txid())) {
@@ -174,8 +176,11 @@ fn ask_about_foreign(
         let unknown = group.iter().filter(is_unknown).filter_map(|txid| book.graph().get(txid));
 
         let locks = unknown.flat_map(|spender| &spender.inputs).map(lock_of);
-        let locks = locks.filter(|lock| !wallet.is_mine(lock) && !foreign.spenders.contains_key(lock));
-        foreign.fetch(wallet, nodes, locks.collect())?;
+        let (policies, others) =
+            locks.filter(|lock| !wallet.is_mine(lock)).partition(|lock| wallet.is_mine_or_policy(lock));
+        for locks in [policies, others] {
+            foreign.fetch(nodes, &wallet.params.address_prefix, &locks)?;
+        }
     }
     Ok(foreign)
 }
@@ -211,7 +216,7 @@ fn find_missing(
             // Light mode cannot see this coin. It sees a rival only if that pays the wallet too.
             (None, None, None) => {
                 rivals.extend(
-                    book.graph().get(&txid).and_then(|old| successor_of(wallet, nodes, old, &snapshot.waiting)),
+                    book.graph().get(&txid).and_then(|old| successor_of(&wallet.chain, nodes, old, &snapshot.waiting)),
                 );
                 continue;
             }

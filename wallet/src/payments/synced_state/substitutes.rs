@@ -8,26 +8,8 @@ use super::SyncedState;
 use crate::ledger::{Record, Snapshot};
 use crate::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Terms};
 use crate::payments::Wallet;
-use crate::payments::lookup::{fetch, policy_records};
+use crate::payments::lookup::fetch;
 use crate::sources::{Nodes, Result};
-
-/// See [`Circumstances::earlier_payments`](crate::orders::Circumstances::earlier_payments).
-pub(super) fn earlier_payments(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot, terms: &Terms) -> Vec<Txid> {
-    if terms.recipients.is_empty() {
-        return Vec::new();
-    }
-
-    // Without these, `retry` may only ask a needless question.
-    let of_policies = policy_records(wallet, nodes).unwrap_or_default();
-    let recent = wallet.chain.ledger.since(snapshot.height.checked_sub_blocks(FINAL_DEPTH).unwrap_or_default());
-    let may_pay = |record: &&Record| {
-        let details = wallet.chain.cache.details(&record.txid);
-        record.is_ours()
-            && Place::at(record.height, snapshot.height) != Place::Final
-            && details.is_none_or(|details| details.outputs.iter().any(|(_, lock)| terms.pays(lock)))
-    };
-    snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
-}
 
 pub(super) fn blind_spots_of(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot) -> Vec<BlindSpot> {
     let mut spots = Vec::from_iter(wallet.chain.tips.shorter_chain().cloned());
@@ -39,6 +21,26 @@ pub(super) fn blind_spots_of(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snap
 }
 
 impl SyncedState {
+    /// See [`Circumstances::earlier_payments`](crate::orders::Circumstances::earlier_payments).
+    pub(super) fn earlier_payments(&mut self, wallet: &Wallet, nodes: &mut Nodes, terms: &Terms) -> Vec<Txid> {
+        if terms.recipients.is_empty() {
+            return Vec::new();
+        }
+
+        // Without these, `retry` may only ask a needless question.
+        let of_policies =
+            self.foreign.policy_payments(nodes, &wallet.params.address_prefix, wallet.file.state()).unwrap_or_default();
+        let snapshot = &self.snapshot;
+        let recent = wallet.chain.ledger.since(snapshot.height.checked_sub_blocks(FINAL_DEPTH).unwrap_or_default());
+        let may_pay = |record: &&Record| {
+            let details = wallet.chain.cache.details(&record.txid);
+            record.is_ours()
+                && Place::at(record.height, snapshot.height) != Place::Final
+                && details.is_none_or(|details| details.outputs.iter().any(|(_, lock)| terms.pays(lock)))
+        };
+        snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
+    }
+
     /// Adds the transactions that may have paid a stuck order to the view, or to its blind spots.
     pub(super) fn find_own_payments(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<()> {
         for payment in self.later_payments(wallet, nodes)? {
@@ -64,15 +66,15 @@ impl SyncedState {
     }
 
     /// The wallet's transactions that may be later than a stuck order, without their recipients.
-    fn later_payments(&self, wallet: &Wallet, nodes: &mut Nodes) -> Result<Vec<OwnPayment>> {
-        let review = self.review();
+    fn later_payments(&mut self, wallet: &Wallet, nodes: &mut Nodes) -> Result<Vec<OwnPayment>> {
+        let review = self.book.review(&self.view);
         let is_stuck = |order: &&Order| review.status(order).needs_attempt();
         let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
         if stuck.is_empty() {
             return Ok(Vec::new());
         }
 
-        let of_policies = policy_records(wallet, nodes)?;
+        let of_policies = self.foreign.policy_payments(nodes, &wallet.params.address_prefix, wallet.file.state())?;
         let records = self.snapshot.waiting.iter().chain(wallet.chain.ledger.records()).chain(&of_policies);
         let payments = records.filter(|record| record.is_ours()).map(|&Record { txid, height, time, .. }| OwnPayment {
             txid,

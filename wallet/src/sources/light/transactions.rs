@@ -38,6 +38,9 @@ pub struct KnownTransaction {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transactions {
     known: BTreeMap<Txid, KnownTransaction>,
+    /// What this process has forgotten, unless a peer had only announced it. No peer can show it again.
+    #[serde(skip)]
+    forgotten: BTreeMap<Txid, Transaction>,
 }
 
 /// The addresses that count as the wallet's: those up to the gap. More may have been derived.
@@ -158,10 +161,16 @@ impl Transactions {
     pub fn forget(&mut self, txid: &Txid) {
         let mut gone = vec![*txid];
         while let Some(txid) = gone.pop() {
-            self.known.remove(&txid);
+            if let Some(known) = self.known.remove(&txid).filter(|known| known.evidence != CLAIMED) {
+                self.forgotten.insert(txid, known.transaction);
+            }
             let needs = |transaction: &&Transaction| transaction.inputs.iter().any(|input| input.outpoint.txid == txid);
             gone.extend(self.pending().filter(needs).map(Transaction::txid).collect::<Vec<_>>());
         }
+    }
+
+    pub fn forgotten(&self, txid: &Txid) -> Option<&Transaction> {
+        self.forgotten.get(txid)
     }
 
     /// Forgets transactions that can never be confirmed, because a block has spent one of their coins (a double spend).
