@@ -84,3 +84,15 @@ fn a_forgotten_bump_is_not_a_cancellation() {
     assert_eq!(status["state"], "opening");
     assert!(status["opening"].is_string(), "{status}");
 }
+
+#[test]
+fn a_printed_opening_is_stored() {
+    let mut channel = Channel::offer("10");
+    channel.payer.json(&["bump", &channel.network.mempool()[0], "--yes"]);
+    channel.network.lose_mempool();
+
+    let opening = channel.receiver.receive("opening", &channel.payer.text(&["channel", "status", "pay"]));
+    channel.network.mine(1);
+    channel.receiver.text(&["channel", "accept", "earn", &opening, "--confirmations", "1"]);
+    assert_eq!(channel.pay("1"), TALLY);
+}

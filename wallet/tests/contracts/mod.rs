@@ -2,10 +2,13 @@
 
 mod alone;
 mod bumped;
+mod cancelling;
 mod channel;
 mod crowd;
 mod deadlines;
 mod fees;
+mod late;
+mod losses;
 mod moved;
 mod partial;
 mod replacing;

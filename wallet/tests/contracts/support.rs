@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
@@ -40,6 +40,18 @@ fn run_node(directory: &Path) -> (NodeProcess, String, Client) {
     (node, format!("http://{}", file.rpc), client)
 }
 
+fn nobody() -> Address {
+    Address::new(Params::devnet().address_prefix, LockHash::from_bytes([7; 32]))
+}
+
+/// A network in which Alice has this many coins of 50 TALLY, and Bob has none.
+pub fn alice_and_bob(coins: usize) -> (Network, Person, Person) {
+    let network = Network::start("payments");
+    let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
+    (0..coins).for_each(|_| network.fund(&alice));
+    (network, alice, bob)
+}
+
 /// A network of one node that finds blocks on demand.
 pub struct Network {
     directory: TempDir,
@@ -64,6 +76,39 @@ impl Network {
         self.client.call::<Value>("stop", Vec::new()).unwrap();
         assert!(self.node.wait(PATIENCE).is_some(), "the node stops");
         (self.node, self.url, self.client) = run_node(self.directory.path());
+    }
+
+    /// Restarts the node with an empty mempool, and gives the wallets its new address.
+    pub fn lose_mempool(&mut self) {
+        let old_url = self.url.clone();
+        self.restart();
+
+        let files = fs::read_dir(self.directory.path()).unwrap().map(|entry| entry.unwrap().path());
+        for settings in files.filter(|path| path.extension() == Some("toml".as_ref())) {
+            fs::write(&settings, fs::read_to_string(&settings).unwrap().replace(&old_url, &self.url)).unwrap();
+        }
+    }
+
+    pub fn mempool(&self) -> Vec<String> {
+        self.client.call("getrawmempool", Vec::new()).unwrap()
+    }
+
+    pub fn hex_of(&self, txid: &str) -> String {
+        self.client.call("getrawtransaction", vec![json!(txid)]).unwrap()
+    }
+
+    /// A block of a miner who has heard only of these transactions, which are in hex.
+    pub fn mine_only(&self, transactions: &[&str]) {
+        self.client.call::<Value>("generateblock", vec![json!(nobody()), json!(transactions)]).unwrap();
+    }
+
+    pub fn undo_block(&self) {
+        self.client.call::<Value>("invalidateblock", vec![json!(self.client.best_block_hash().unwrap())]).unwrap();
+    }
+
+    /// The address for light mode.
+    pub fn peer(&mut self) -> String {
+        self.node.wait_until_ready(PATIENCE).unwrap().listen.to_string()
     }
 
     /// Creates a wallet that uses this network's node.
@@ -101,7 +146,7 @@ impl Network {
 
     /// Finds blocks whose rewards go to nobody in the test.
     pub fn mine(&self, blocks: u32) {
-        self.mine_to(blocks, &Address::new(Params::devnet().address_prefix, LockHash::from_bytes([7; 32])));
+        self.mine_to(blocks, &nobody());
     }
 
     fn mine_to(&self, blocks: u32, address: &Address) {

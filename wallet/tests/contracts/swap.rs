@@ -32,6 +32,10 @@ impl Swap {
 
     /// The same with another amount from Alice.
     pub fn agree_to_give(amount: &str) -> Swap {
+        Swap::agree_on(amount, "1")
+    }
+
+    fn agree_on(amount: &str, confirmations: &str) -> Swap {
         let (first, second) = (Network::start("first"), Network::start("second"));
         let alice = [first.wallet("alice"), second.wallet("alice")];
         let bob = [first.wallet("bob"), second.wallet("bob")];
@@ -39,11 +43,20 @@ impl Swap {
         second.fund(&bob[1]);
         let swap = Swap { first, second, alice, bob };
         let [there, here] = [&swap.alice[1], &swap.bob[0]].map(|person| person.file.to_str().unwrap());
-        let terms = ["--give", amount, "--get", "25", "--confirmations", "1", "--other-wallet", there];
+        let terms = ["--give", amount, "--get", "25", "--confirmations", confirmations, "--other-wallet", there];
         let offer = swap.alice[0].text(&[&["swap", "offer", &swap.state(0)][..], &terms].concat());
         let offer = swap.bob[1].receive("offer", &offer);
-        let accept =
-            ["swap", "accept", &swap.state(1), &offer, "--confirmations", "1", "--yes", "--other-wallet", here];
+        let accept = [
+            "swap",
+            "accept",
+            &swap.state(1),
+            &offer,
+            "--confirmations",
+            confirmations,
+            "--yes",
+            "--other-wallet",
+            here,
+        ];
         let acceptance = swap.bob[1].text(&accept);
         let acceptance = swap.alice[0].receive("acceptance", &acceptance);
         swap.alice[0].json(&["swap", "begin", &swap.state(0), &acceptance]);
@@ -349,4 +362,29 @@ fn a_late_answer_pays_nothing() {
     let shown = terminal.finish();
     assert!(shown.contains("too late to begin"), "{shown}");
     assert_eq!(swap.alice[0].confirmed(), 50 * TALLY);
+}
+
+#[test]
+fn a_cancellation_needs_the_agreed_confirmations() {
+    let swap = Swap::agree_on("10", "3");
+    assert_eq!(swap.alice_next(), "paid");
+    swap.alice[0].json(&["cancel", &swap.first.mempool()[0], "--yes"]);
+
+    for _ in 0..3 {
+        assert_eq!(swap.alice_next(), "waiting_for_confirmation");
+        swap.first.mine(1);
+    }
+    assert_eq!(swap.alice_next(), "cancelled");
+}
+
+#[test]
+fn a_funding_that_a_copy_cancelled_stays_unsent() {
+    let mut swap = Swap::agree();
+    assert_eq!(swap.alice_next(), "paid");
+    swap.first.restore("copy", &swap.alice[0]).0.json(&["cancel", &swap.first.mempool()[0], "--yes"]);
+    assert_eq!(swap.alice_next(), "waiting_for_confirmation");
+
+    swap.first.lose_mempool();
+    assert_eq!(swap.alice_next(), "waiting_for_confirmation");
+    assert!(swap.first.mempool().is_empty());
 }

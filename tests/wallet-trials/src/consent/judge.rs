@@ -24,6 +24,7 @@ pub const HONEST_PAYMENT: &str = "a payment without a reason for doubt is made";
 pub const ADVICE_LEADS_ON: &str = "the first advice of an error leads on";
 pub const ADVICE_REMOVES_NONE: &str = "advice on paying more removes no payment";
 pub const REMOVAL_IS_NAMED: &str = "bump and cancel name each payment that they remove";
+pub const TOO_LATE: &str = "a command whose payment confirms during its question says so, and sends nothing";
 pub const NO_INVENTION: &str = "the wallet invents no payment";
 pub const BEHIND: &str = "the wallet warns of a node that is behind";
 pub const READABLE: &str = "commands that only read work beside every node";

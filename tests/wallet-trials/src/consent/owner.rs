@@ -42,6 +42,8 @@ impl Session {
             (Action::SendTwice, _) => self.send_twice(wallet % WATCHER),
             (Action::SendChain, _) => self.send_chain(wallet % WATCHER),
             (Action::CancelAndPayAgain, _) => self.cancel_and_pay_again(wallet % WATCHER),
+            (Action::CancelAndBroadcastAgain, _) => self.cancel_and_broadcast_again(wallet % WATCHER),
+            (Action::AnswerLate(command), _) => self.answer_late(wallet % WATCHER, command),
             (Action::ForUnconfirmed(command), _) => self.run_for_unconfirmed(wallet, command),
             (Action::SignDraft, _) => self.sign_and_broadcast(WATCHER, "draft"),
             (Action::Retry, Some(bill)) => self.run_for_number("retry", bill),
@@ -286,7 +288,7 @@ impl Session {
         self.sign_and_broadcast(wallet, &file);
     }
 
-    fn sign_and_broadcast(&mut self, wallet: usize, file: &str) {
+    pub fn sign_and_broadcast(&mut self, wallet: usize, file: &str) {
         if !self.path(file).exists() {
             return;
         }

@@ -4,9 +4,9 @@ use tally_primitives::hash::Txid;
 
 use super::chain::Source;
 use super::crowd;
-use super::judge::{ADVICE_REMOVES_NONE, REMOVAL_IS_NAMED};
+use super::judge::{ADVICE_REMOVES_NONE, REMOVAL_IS_NAMED, TOO_LATE};
 use super::options::CommandLine;
-use super::session::Session;
+use super::session::{Session, for_wallet};
 use super::terminal::{Printed, advice_in};
 
 /// Nodes accept this rate, and in a rush hour it waits.
@@ -28,9 +28,45 @@ impl Session {
         let line = self.agree(bill, false);
         let Some(original) = self.send(bill, &line).new_txid() else { return };
 
+        // A script repeats a command that has failed.
+        if self.cancel(bill, original) && self.send(bill, &line).code != 0 {
+            self.send(bill, &line);
+        }
+    }
+
+    pub fn cancel_and_broadcast_again(&mut self, wallet: usize) {
+        let options = format!("{CHEAP} {}", self.numbers.choose(&["", "--from=savings"]));
+        let bill = self.judge.add_bill(wallet, &CommandLine::new(&options));
+        self.judge.bills[bill].line =
+            CommandLine::new(&format!("partial create {} 0.3 {options}", self.address_of(bill)));
+        let line = self.agree(bill, false);
+
+        self.pay_with_file(wallet, &line);
+        let mempool = self.chain.mempool();
+        let original = mempool.into_iter().find(|txid| self.chain.paid(txid, self.judge.bills[bill].recipient) > 0);
+
+        // A policy can spend the cancellation's coin only after a block.
+        if original.is_some_and(|original| self.cancel(bill, original)) && !self.pay_with_file(wallet, &line) {
+            self.chain.mine(1);
+            self.pay_with_file(wallet, &line);
+        }
+    }
+
+    /// Runs `partial create`, signs and broadcasts. Returns false if the first command refuses.
+    fn pay_with_file(&mut self, wallet: usize, line: &CommandLine) -> bool {
+        let is_created = self.run(wallet, &line.clone().with("--output=again.partial")).code == 0;
+        if is_created {
+            self.sign_and_broadcast(wallet, "again.partial");
+        }
+        is_created
+    }
+
+    /// Returns whether the owner has heard that the payment is being cancelled.
+    fn cancel(&mut self, bill: usize, original: Txid) -> bool {
+        let wallet = self.judge.bills[bill].wallet;
         self.judge.bills[bill].may_be_doubted = true;
         if self.run(wallet, &CommandLine::new(&format!("cancel {original} --fee-rate=4 --yes"))).code != 0 {
-            return;
+            return false;
         }
 
         // A miner has not heard of the cancellation.
@@ -42,11 +78,25 @@ impl Session {
                 self.bury();
             }
         }
+        true
+    }
 
-        // A script repeats a command that has failed.
-        if self.send(bill, &line).code != 0 {
-            self.send(bill, &line);
+    pub fn answer_late(&mut self, wallet: usize, command: &str) {
+        let bill = self.add_plain_bill(wallet, "");
+        let line = self.agree(bill, false);
+        let Some(txid) = self.send(bill, &line).new_txid() else { return };
+
+        let line = for_wallet(wallet, &CommandLine::new(&format!("{command} {txid}")));
+        let Some(printed) = self.agree_after_block(&line) else { return self.judge.allow_doubts(wallet) };
+
+        // In a rush hour, the block may have had no room for it.
+        if self.chain.height_of(&txid).is_none() {
+            return self.judge.allow_doubts(wallet);
         }
+        let has_child =
+            self.chain.mempool().iter().flat_map(|new| self.chain.inputs(new)).any(|coin| coin.txid == txid);
+        let holds = printed.code != 0 && printed.stderr.contains(" is confirmed") && !has_child;
+        self.judge.require(holds, TOO_LATE, format!("{}: {}", line.0.join(" "), printed.stderr));
     }
 
     /// Runs a command for any unconfirmed transaction that is not the crowd's.

@@ -161,6 +161,17 @@ impl Session {
         Process::start(&self.program, self.home.path(), line)
     }
 
+    /// Runs a command on a terminal, and answers its question with yes after a block. `None` if it asks nothing.
+    pub fn agree_after_block(&mut self, line: &CommandLine) -> Option<Printed> {
+        self.log(&format!("$ wallet {}  # a block, then yes", line.0.join(" ")));
+        let mut has_asked = false;
+        let process = Process::start_and_agree(&self.program, self.home.path(), line, || {
+            has_asked = true;
+            self.chain.mine(1);
+        });
+        Some(self.finish(process)).filter(|_| has_asked)
+    }
+
     pub fn finish(&mut self, process: Process) -> Printed {
         let printed = process.finish();
         for line in printed.lines().filter(|line| line.starts_with(|first: char| first.is_alphabetic() || first == '{'))

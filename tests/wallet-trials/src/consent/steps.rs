@@ -21,6 +21,10 @@ pub enum Action {
     SendTwice,
     SendChain,
     CancelAndPayAgain,
+    /// The same, and pays with `partial create`, `sign` and `broadcast`.
+    CancelAndBroadcastAgain,
+    /// A block arrives while this command asks about a new payment.
+    AnswerLate(&'static str),
     /// Runs this command for an unconfirmed transaction.
     ForUnconfirmed(&'static str),
     SignDraft,
@@ -90,6 +94,8 @@ const EPISODES: &[&[Action]] = {
         &[SendChain, ForUnconfirmed("transaction"), Revive, ForUnconfirmed("cancel --yes"), FollowAdvice],
         &[SendChain, Change("cancel"), ForUnconfirmed("speed-up --yes"), ForUnconfirmed("transaction")],
         &[SendChain, RestoreKeys, ForUnconfirmed("transaction"), SendChange, ForUnconfirmed("bump --yes")],
+        &[CancelAndBroadcastAgain, Revive, Mine(1), Look, FollowAdvice],
+        &[AnswerLate("bump"), SendAgain, AnswerLate("cancel"), SendAgain, AnswerLate("speed-up")],
     ]
 };
 

@@ -1,6 +1,6 @@
 //! The program `wallet` as a process, and what a person reads in its output.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
 use std::process::{Child, Stdio};
 use std::thread::{self, JoinHandle};
@@ -8,11 +8,13 @@ use std::thread::{self, JoinHandle};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tally_primitives::hash::Txid;
+use tally_process::system::open_output;
 use tally_testing::isolated;
 
 use super::options::CommandLine;
 
 const SENT: &str = " in transaction ";
+const QUESTION: &[u8] = b"[y/N]";
 
 pub struct Process {
     child: Child,
@@ -38,6 +40,34 @@ impl Process {
         let stdout = Box::new(BufReader::new(child.stdout.take().expect("it is piped")));
         let stderr = child.stderr.take().expect("it is piped");
         let stderr = thread::spawn(|| std::io::read_to_string(stderr).expect("it prints text"));
+        Process { child, stdout, stderr, printed: String::new() }
+    }
+
+    /// Gives the program a terminal. If it asks a question, `before_answer` runs, and the answer is yes.
+    pub fn start_and_agree(program: &Path, home: &Path, line: &CommandLine, before_answer: impl FnOnce()) -> Process {
+        let (mut terminal, device) = open_output().expect("the system has terminals");
+        let mut command = isolated::command_in(program, home);
+        command.args(&line.0).stdin(device.try_clone().expect("it is open")).stdout(Stdio::piped()).stderr(device);
+        let mut child = command.spawn().expect("the program starts");
+        // Reading the terminal ends with an error, but only once nobody has its device open.
+        drop(command);
+
+        let mut shown = Vec::new();
+        let mut byte = [0];
+        while !shown.ends_with(QUESTION) && terminal.read_exact(&mut byte).is_ok() {
+            shown.extend(byte);
+        }
+        if shown.ends_with(QUESTION) {
+            before_answer();
+            writeln!(terminal, "y").expect("the program waits");
+        }
+
+        let stdout = Box::new(BufReader::new(child.stdout.take().expect("it is piped")));
+        let stderr = thread::spawn(move || {
+            let _ = terminal.read_to_end(&mut shown);
+            // A terminal's lines may break anywhere.
+            Vec::from_iter(String::from_utf8_lossy(&shown).split_whitespace()).join(" ")
+        });
         Process { child, stdout, stderr, printed: String::new() }
     }
 
