@@ -6,8 +6,11 @@
 //! passphrase (or an attacker who altered the file and its checksum: authenticated encryption cannot distinguish the two, but refuses both). A file
 //! of a newer version says so.
 
+mod payload;
+
+use std::borrow::Cow;
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Weak;
 use std::time::Duration;
@@ -17,14 +20,14 @@ use chacha20poly1305::aead::{AeadInOut, KeyInit};
 use chacha20poly1305::{XChaCha20Poly1305, XNonce};
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::AddressPrefix;
-use tally_primitives::hash::{BlockHash, sha256};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params as Network;
-use tally_primitives::text;
 use tally_process::disks;
 use tally_process::files::{self, create_directory};
 use zeroize::Zeroizing;
 
-use super::replace::{FileLock, read_limited, write_atomically};
+use self::payload::{Parts, SecretBytes, Stamp};
+use super::replace::{FileLock, write_atomically};
 use crate::keys::{Backup, KeySource, Words, hide_in_debug, words};
 use crate::ledger::{ChangeSet, State};
 
@@ -123,10 +126,7 @@ impl Closed {
 
     pub fn open(self, passphrase: Option<&Passphrase>) -> Result<WalletFile, FileError> {
         let (key, (keys, state)) = self.envelope.unseal(&self.path, passphrase)?;
-        let on_disk = Some(OnDisk { text: self.envelope.to_text(), state: state.clone() });
-        let (path, mark) = (self.path, self.envelope.mark);
-        let unwritten = ChangeSet::default();
-        Ok(WalletFile { on_disk, path, mark, key, keys, state, network: None, unwritten, held: Weak::new() })
+        Ok(WalletFile::new(self.path, self.envelope, key, keys, state))
     }
 }
 
@@ -140,22 +140,33 @@ pub struct WalletFile {
     state: State,
     /// The genesis of the network whose payments are in `state`. See [`WalletFile::enter`].
     network: Option<BlockHash>,
-    /// Changes that are in `state` but not in the file, because another process held the lock or the disk failed.
+    /// Changes that are in `state` but not in the file: they were postponed, another process held the lock, or the disk
+    /// failed.
     unwritten: ChangeSet,
     /// The lock, while this process holds it: a command may need it in several places.
     held: Weak<files::FileLock>,
-    on_disk: Option<OnDisk>,
+    /// Whether `state` differs from the file.
+    is_ahead: bool,
+    /// The file as this process has last read or written it.
+    stamp: Stamp,
 }
-
-/// The file as this process has opened or last written it. A payment reads it six times, and comparing is far quicker than decoding.
-struct OnDisk {
-    text: Zeroizing<String>,
-    state: State,
-}
-
-crate::keys::hide_in_debug!(OnDisk);
 
 impl WalletFile {
+    fn new(path: PathBuf, envelope: Envelope, key: Option<FileKey>, keys: KeySource, state: State) -> WalletFile {
+        WalletFile {
+            path,
+            stamp: envelope.stamp(),
+            mark: envelope.mark,
+            key,
+            keys,
+            state,
+            network: None,
+            unwritten: ChangeSet::default(),
+            held: Weak::new(),
+            is_ahead: false,
+        }
+    }
+
     /// Makes a new file, and its directories if they are missing.
     pub fn create(
         path: &Path,
@@ -175,28 +186,21 @@ impl WalletFile {
         if path.symlink_metadata().is_ok() {
             return Err(FileError::Exists { path });
         }
-        let (key, keys, state) = (protection.into_key()?, keys.into(), State::of_new_wallet());
-        let unwritten = ChangeSet::default();
-        let mut file =
-            WalletFile { on_disk: None, path, mark, key, keys, state, network: None, unwritten, held: Weak::new() };
-        file.write()?;
-        Ok(file)
+
+        let key = protection.into_key()?;
+        let keys = keys.into();
+        let state = State::of_new_wallet();
+        let envelope = Envelope::seal(mark, key.as_ref(), &keys, &state)?;
+        envelope.write(&path)?;
+        Ok(WalletFile::new(path, envelope, key, keys, state))
     }
 
     /// Opens the file a second time, for another thread. That needs no passphrase.
     pub fn reopen(&self) -> Result<WalletFile, FileError> {
-        let (keys, state) = Envelope::read(&self.path)?.open(&self.path, self.key.as_ref())?;
-        Ok(WalletFile {
-            path: self.path.clone(),
-            mark: self.mark.clone(),
-            key: self.key.clone(),
-            keys,
-            state: self.entered(state),
-            network: self.network,
-            unwritten: ChangeSet::default(),
-            held: Weak::new(),
-            on_disk: None,
-        })
+        let envelope = Envelope::read(&self.path)?;
+        let (keys, state) = envelope.open(&self.path, self.key.as_ref())?;
+        let file = WalletFile::new(self.path.clone(), envelope, self.key.clone(), keys, self.entered(state));
+        Ok(WalletFile { network: self.network, ..file })
     }
 
     pub fn state(&self) -> &State {
@@ -244,40 +248,34 @@ impl WalletFile {
     ///
     /// If this fails, the state in memory has the changes anyway.
     pub fn update(&mut self, changes: &ChangeSet) -> Result<(), FileError> {
-        self.take(changes);
+        self.postpone(changes);
         let lock = self.lock()?;
         self.write_over_newest(&lock)
     }
 
     /// [`WalletFile::update`] for a caller that holds the lock.
     pub fn update_locked(&mut self, lock: &FileLock, changes: &ChangeSet) -> Result<(), FileError> {
-        self.take(changes);
+        self.postpone(changes);
         self.write_over_newest(lock)
     }
 
     /// Adds changes without which something must not happen: either the file has them, or this fails and they are forgotten.
     pub fn commit(&mut self, lock: &FileLock, change: impl FnOnce(&mut State)) -> Result<(), FileError> {
-        self.write_over_newest(lock)?;
+        self.refresh()?;
         let mut state = self.state.clone();
         change(&mut state);
         if state == self.state {
-            return Ok(());
+            return self.write_over_newest(lock);
         }
+
         let old = std::mem::replace(&mut self.state, state);
-        self.write().or_else(|error| match self.read_newest() {
-            // The new file is there, although the system has reported an error afterwards.
-            Ok(newest) if newest == self.state => Ok(()),
-            _ => {
-                self.state = old;
-                Err(error)
-            }
-        })
+        self.write().inspect_err(|_| self.state = old)
     }
 
     /// Adds changes that could be found again at any time. If the file cannot be written now, because another process holds the lock, the disk is
     /// read-only or the passphrase has changed, they stay in memory, and the command goes on.
     pub fn remember(&mut self, changes: &ChangeSet) {
-        if self.take(changes) {
+        if self.postpone(changes) {
             let _ = self.try_lock().and_then(|lock| self.write_over_newest(&lock));
         }
     }
@@ -287,25 +285,20 @@ impl WalletFile {
         !self.unwritten.news.is_empty()
     }
 
-    /// Adds changes in memory. Returns whether they made a difference.
-    fn take(&mut self, changes: &ChangeSet) -> bool {
+    /// Adds changes in memory, for the next write. Returns whether they made a difference.
+    pub fn postpone(&mut self, changes: &ChangeSet) -> bool {
         self.unwritten.merge(changes.clone());
-        self.state.apply(changes)
+        let is_new = self.state.apply(changes);
+        self.is_ahead |= is_new;
+        is_new
     }
 
     fn write_over_newest(&mut self, _held: &FileLock) -> Result<(), FileError> {
-        self.state = self.read_newest()?;
-        if self.state.apply(&self.unwritten) {
+        self.refresh()?;
+        if self.is_ahead {
             self.write()?;
         }
         self.unwritten = ChangeSet::default();
-        Ok(())
-    }
-
-    /// Reads what other processes have written since the file was opened. Without the lock they may write again at any moment.
-    pub fn refresh(&mut self) -> Result<(), FileError> {
-        self.state = self.read_newest()?;
-        self.state.apply(&self.unwritten);
         Ok(())
     }
 
@@ -316,17 +309,13 @@ impl WalletFile {
         let _lock = self.lock()?;
         self.refresh()?;
         let old = std::mem::replace(&mut self.key, protection.into_key()?);
-        self.write().inspect_err(|_| self.key = old)?;
-        self.unwritten = ChangeSet::default();
-        Ok(())
+        self.write().inspect_err(|_| self.key = old)
     }
 
-    fn read_newest(&self) -> Result<State, FileError> {
-        let bytes = File::open(&self.path).and_then(|file| read_limited(file, MAX_FILE_BYTES));
-        if let Some(known) = &self.on_disk
-            && bytes.is_ok_and(|bytes| *bytes == known.text.as_bytes())
-        {
-            return Ok(self.entered(known.state.clone()));
+    /// Reads what other processes have written since the file was opened. Without the lock they may write again at any moment.
+    pub fn refresh(&mut self) -> Result<(), FileError> {
+        if self.stamp.matches(&self.path) {
+            return Ok(());
         }
 
         let newest = Envelope::read(&self.path)?;
@@ -342,18 +331,22 @@ impl WalletFile {
         if keys != self.keys {
             return Err(FileError::Replaced { path: self.path.clone() });
         }
-        Ok(self.entered(state))
+
+        self.stamp = newest.stamp();
+        self.state = self.entered(state);
+        self.is_ahead = self.state.apply(&self.unwritten);
+        Ok(())
     }
 
     fn write(&mut self) -> Result<(), FileError> {
         let envelope = Envelope::seal(self.mark.clone(), self.key.as_ref(), &self.keys, &self.state)?;
-        let text = envelope.to_text();
-        if text.len() as u64 > MAX_FILE_BYTES {
-            let error = io::Error::new(io::ErrorKind::FileTooLarge, "no wallet could read so large a file again");
-            return Err(FileError::io("write", &self.path)(error));
-        }
-        write_atomically(&self.path, text.as_bytes())?;
-        self.on_disk = Some(OnDisk { text, state: self.state.clone() });
+        let stamp = envelope.stamp();
+        // The new file may be there, although the system has reported an error afterwards.
+        envelope.write(&self.path).or_else(|error| if stamp.matches(&self.path) { Ok(()) } else { Err(error) })?;
+
+        self.stamp = stamp;
+        self.is_ahead = false;
+        self.unwritten = ChangeSet::default();
         Ok(())
     }
 }
@@ -379,6 +372,13 @@ pub struct Mark {
     pub address_prefix: AddressPrefix,
 }
 
+impl Mark {
+    /// Reads only the start of a file, and checks nothing.
+    pub fn peek(path: &Path) -> Option<Mark> {
+        serde_json::from_str(&payload::read_fields_before(path)?).ok()
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Envelope {
     format: String,
@@ -386,8 +386,11 @@ pub(super) struct Envelope {
     #[serde(flatten)]
     pub mark: Mark,
     pub encryption: Option<Encryption>,
-    payload: Zeroizing<String>,
+    /// Always empty: the digits of `contents` take its place in the file.
+    payload: String,
     pub checksum: Hex<32>,
+    #[serde(skip)]
+    contents: SecretBytes,
 }
 
 /// Read first: the other fields depend on it.
@@ -402,12 +405,12 @@ impl Envelope {
     pub fn read(path: &Path) -> Result<Envelope, FileError> {
         let file = File::open(path).map_err(FileError::io("open", path))?;
         let corrupt = |problem: String| FileError::Corrupt { path: path.to_owned(), problem };
-        let bytes = read_limited(file, MAX_FILE_BYTES).map_err(|error| match error.kind() {
+        let bytes = SecretBytes::read(file, MAX_FILE_BYTES).map_err(|error| match error.kind() {
             io::ErrorKind::FileTooLarge => corrupt("it is far too large".to_owned()),
             _ => FileError::io("read", path)(error),
         })?;
-        // Git and editors change line ends and encodings. The checksum covers everything that matters.
-        let text = Zeroizing::new(text::decode(&bytes).map_err(|_| corrupt("it is not text".to_owned()))?);
+        let Parts { frame: text, contents } = Parts::of(&bytes).map_err(|_| corrupt("it is not text".to_owned()))?;
+
         let kind: FormatVersion = serde_json::from_str(&text).map_err(|error| corrupt(not_readable(&error)))?;
         if kind.format != FORMAT {
             return Err(corrupt(format!("its format is not \"{FORMAT}\"")));
@@ -415,12 +418,14 @@ impl Envelope {
         if kind.version > VERSION {
             return Err(FileError::NewerVersion { path: path.to_owned(), found: kind.version, known: VERSION });
         }
-        let envelope: Envelope = serde_json::from_str(&text).map_err(|error| corrupt(not_readable(&error)))?;
+        let mut envelope: Envelope = serde_json::from_str(&text).map_err(|error| corrupt(not_readable(&error)))?;
+        envelope.contents =
+            contents.ok_or_else(|| corrupt("its payload is not written as wallets write it".to_owned()))?;
         if envelope.checksum != envelope.compute_checksum() {
             return Err(corrupt("its checksum does not match".to_owned()));
         }
         // Otherwise there is only one way to write a wallet. A changed space or letter case is damage too, although the checksum does not notice it.
-        if envelope.to_text().trim_end() != text.trim_end() {
+        if envelope.frame().trim_end() != text.trim_end() {
             return Err(corrupt("it is not written as wallets write it".to_owned()));
         }
         if envelope.encryption.as_ref().is_some_and(|encryption| !encryption.cost.is_within_limits()) {
@@ -436,7 +441,8 @@ impl Envelope {
             version: VERSION,
             mark,
             encryption: None,
-            payload: Zeroizing::new(String::new()),
+            payload: String::new(),
+            contents: SecretBytes::default(),
             checksum: Hex([0; 32]),
         };
         if let Some(FileKey { cost, salt, key }) = key {
@@ -444,10 +450,10 @@ impl Envelope {
             envelope.encryption = Some(Encryption { kdf, cost: *cost, salt: *salt, cipher, nonce });
             // The header stays readable, but cannot be altered either.
             self::cipher(key)
-                .encrypt_in_place(&XNonce::from(nonce.0), &envelope.header(), &mut *contents)
+                .encrypt_in_place(&XNonce::from(nonce.0), &envelope.header(), &mut contents.0)
                 .map_err(|error| FileError::KeyDerivation { reason: error.to_string() })?;
         }
-        envelope.payload = Zeroizing::new(const_hex::encode(contents));
+        envelope.contents = contents;
         envelope.checksum = envelope.compute_checksum();
         Ok(envelope)
     }
@@ -471,23 +477,35 @@ impl Envelope {
     }
 
     pub fn open(&self, path: &Path, key: Option<&FileKey>) -> Result<Contents, FileError> {
-        let corrupt = |problem: &str| FileError::Corrupt { path: path.to_owned(), problem: problem.to_owned() };
-        let mut contents =
-            Zeroizing::new(const_hex::decode(&*self.payload).map_err(|_| corrupt("its payload is not hex"))?);
-        if let (Some(key), Some(encryption)) = (key, &self.encryption) {
-            // Fails on a wrong key, and on any change.
-            cipher(&key.key)
-                .decrypt_in_place(&XNonce::from(encryption.nonce.0), &self.header(), &mut *contents)
-                .map_err(|_| FileError::WrongPassphrase { path: path.to_owned() })?;
-        }
-        decode(&contents).ok_or_else(|| corrupt("its contents are invalid"))
+        let invalid = || FileError::Corrupt { path: path.to_owned(), problem: "its contents are invalid".to_owned() };
+        let (Some(key), Some(encryption)) = (key, &self.encryption) else {
+            return decode(&self.contents).ok_or_else(invalid);
+        };
+
+        // Fails on a wrong key, and on any change.
+        let mut contents = SecretBytes(self.contents.to_vec());
+        cipher(&key.key)
+            .decrypt_in_place(&XNonce::from(encryption.nonce.0), &self.header(), &mut contents.0)
+            .map_err(|_| FileError::WrongPassphrase { path: path.to_owned() })?;
+        decode(&contents).ok_or_else(invalid)
     }
 
-    pub fn to_text(&self) -> Zeroizing<String> {
-        let mut text = Zeroizing::new(String::with_capacity(self.payload.len() + 1024));
-        text.push_str(&serde_json::to_string_pretty(self).expect("every field has a form in JSON"));
-        text.push('\n');
-        text
+    fn write(&self, path: &Path) -> Result<(), FileError> {
+        let text = payload::insert(&self.frame(), &self.contents);
+        if text.len() as u64 > MAX_FILE_BYTES {
+            let error = io::Error::new(io::ErrorKind::FileTooLarge, "no wallet could read so large a file again");
+            return Err(FileError::io("write", path)(error));
+        }
+        write_atomically(path, &text)
+    }
+
+    /// The file's text with an empty payload.
+    fn frame(&self) -> String {
+        serde_json::to_string_pretty(self).expect("every field has a form in JSON") + "\n"
+    }
+
+    fn stamp(&self) -> Stamp {
+        Stamp::of(&self.frame(), &self.contents)
     }
 
     /// All readable fields in one fixed form. The encryption and the checksum both protect them from changes.
@@ -497,9 +515,7 @@ impl Envelope {
     }
 
     pub fn compute_checksum(&self) -> Hex<32> {
-        let mut bytes = Zeroizing::new(self.header());
-        bytes.extend_from_slice(self.payload.as_bytes());
-        Hex(sha256(&bytes))
+        Hex(payload::checksum(&self.header(), &self.contents))
     }
 }
 
@@ -512,28 +528,27 @@ fn not_readable(error: &serde_json::Error) -> String {
 type Contents = (KeySource, State);
 
 #[derive(Serialize, Deserialize)]
-struct ContentsJson {
+struct ContentsJson<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     words: Option<Zeroizing<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     extension: Option<Zeroizing<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     xpub: Option<String>,
-    state: State,
+    state: Cow<'a, State>,
 }
 
-fn encode(keys: &KeySource, state: &State) -> Zeroizing<Vec<u8>> {
+fn encode(keys: &KeySource, state: &State) -> SecretBytes {
     let (words, extension, xpub) = match keys {
         KeySource::Backup(Backup { words, extension }) => (Some(words.reveal()), Some(extension.clone()), None),
         KeySource::Watched(key) => (None, None, Some(key.to_string())),
     };
     let extension = extension.filter(|extension| !extension.is_empty());
-    let json = ContentsJson { words, extension, xpub, state: state.clone() };
-    // A text that grows is moved in memory, and leaves copies of the words behind. So it is measured first.
-    let mut size = Measure(0);
-    serde_json::to_writer(&mut size, &json).expect("every field has a form in JSON");
-    let mut bytes = Zeroizing::new(Vec::with_capacity(size.0 + TAG_SIZE));
-    serde_json::to_writer(&mut *bytes, &json).expect("every field has a form in JSON");
+    let json = ContentsJson { words, extension, xpub, state: Cow::Borrowed(state) };
+
+    // A text that grows is moved in memory, and leaves copies of the words behind. Room that stays unused costs nothing.
+    let mut bytes = SecretBytes::with_capacity(MAX_FILE_BYTES / 2);
+    serde_json::to_writer(&mut bytes.0, &json).expect("every field has a form in JSON");
     bytes
 }
 
@@ -546,27 +561,12 @@ fn decode(bytes: &[u8]) -> Option<Contents> {
         (None, Some(key)) => KeySource::Watched(key.parse().ok()?),
         _ => return None,
     };
-    Some((keys, state))
-}
-
-struct Measure(usize);
-
-impl Write for Measure {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len();
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+    Some((keys, state.into_owned()))
 }
 
 const KEY_SIZE: usize = 32;
 const SALT_SIZE: usize = 16;
 pub(super) const NONCE_SIZE: usize = 24;
-/// What the encryption adds.
-const TAG_SIZE: usize = 16;
 
 hide_in_debug!(Passphrase, FileKey);
 

@@ -13,7 +13,7 @@ use super::context::{Config, RpcEntry, is_this_machine};
 use super::{Notices, ProgramError};
 use crate::files::network;
 use crate::files::replace::folder_of;
-use crate::files::wallet_file::Closed;
+use crate::files::wallet_file::{Closed, Mark};
 
 /// The second wallet of a command.
 pub(super) fn file_or_person(typed: &Path, notices: &Notices) -> Result<PathBuf, ProgramError> {
@@ -66,12 +66,17 @@ fn other_network(wallet: &Path, config: &Config, typed: Option<&str>) -> Result<
         return Ok(Some(format!("{} has the addresses of {}", file.display(), public.name)));
     }
 
-    let closed = Closed::read(wallet)?;
-    let mark = closed.mark();
     // `testnet person` also adds people who bring the wallet of another private network.
     let is_added = wallet.with_extension("person.json").is_file() && config.network.is_some();
-    if mark.address_prefix != local.address_prefix || (mark.network != local.name && !is_added) {
-        return Ok(Some(format!("{} was made for {}, not for the local testnet", wallet.display(), mark.network)));
+    let is_local =
+        |mark: &Mark| mark.address_prefix == local.address_prefix && (mark.network == local.name || is_added);
+
+    // Opening the wallet checks the whole file. Here only a refusal needs that, because the file may be damaged.
+    if !Mark::peek(wallet).as_ref().is_some_and(is_local) {
+        let mark = Closed::read(wallet)?.mark().clone();
+        if !is_local(&mark) {
+            return Ok(Some(format!("{} was made for {}, not for the local testnet", wallet.display(), mark.network)));
+        }
     }
 
     let is_other = |name: &str, folder: &Path| {

@@ -14,7 +14,7 @@
 //! Labels of addresses, transactions and outputs move from one wallet to another in the format of BIP 329: one JSON object on each line, which also says
 //! whether a coin is frozen.
 
-use core::mem::replace;
+use core::mem::{replace, take};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -144,7 +144,10 @@ impl State {
 
     /// Returns whether anything changed.
     pub fn apply(&mut self, changes: &ChangeSet) -> bool {
+        // No change set touches the book, which may be large.
+        let book = take(&mut self.book);
         let before = self.clone();
+
         self.rows.raise(&changes.rows);
         edit(&mut self.address_labels, &changes.address_labels);
         edit(&mut self.transaction_labels, &changes.transaction_labels);
@@ -170,7 +173,10 @@ impl State {
         self.policy_keys = self.policy_keys.max(changes.policy_keys);
         self.me = self.me.or(changes.me);
         self.policy_gap = self.policy_gap.max(changes.policy_gap);
-        *self != before
+
+        let has_changed = *self != before;
+        self.book = book;
+        has_changed
     }
 }
 

@@ -107,7 +107,7 @@ impl State {
             order.cancel();
         }
         book.put(order);
-        book.graph.insert(old.transaction.clone());
+        book.graph_mut().insert(old.transaction.clone());
     }
 
     fn upgrade_purpose(&self, book: &mut Book, purpose: &Label, old: &OldPurpose) {

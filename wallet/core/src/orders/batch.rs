@@ -55,7 +55,7 @@ impl Book {
             });
             effects.push(Effect::Send(Sending::first(txid)));
         }
-        self.graph.extend(transactions);
+        self.graph_mut().extend(transactions);
         Ok(effects)
     }
 
@@ -67,7 +67,7 @@ impl Book {
         }
         for txid in unsent {
             self.orders.retain(|order| order.attempt(txid).is_none());
-            self.graph.0.remove(txid);
+            self.graph_mut().0.remove(txid);
         }
     }
 }

@@ -199,7 +199,8 @@ impl Book {
             Event::Signed(signed) => return self.add_attempt(view, *signed, &Circumstances::default()),
             Event::BatchSigned(transfers) => return self.add_batch(view, transfers),
             Event::BatchEnded { accepted, unsent } => self.end_batch(view, &accepted, &unsent),
-            Event::Fetched(transactions) => self.graph.extend(transactions),
+            Event::Fetched(transactions) if transactions.is_empty() => {}
+            Event::Fetched(transactions) => self.graph_mut().extend(transactions),
             Event::NewsPrinted => self.note_news_printed(view),
             Event::Listed(orders) => self.doubt_setbacks(view, &orders),
             Event::LookEnded => self.tidy(view),
@@ -219,7 +220,7 @@ impl Book {
 
         for transaction in facts.completed {
             self.set_stage(&transaction.txid(), Stage::Accepted);
-            self.graph.insert(transaction);
+            self.graph_mut().insert(transaction);
         }
         for order in &mut self.orders {
             for attempt in &mut order.attempts {
@@ -300,7 +301,7 @@ impl Book {
             CoinChoice::ByOwner => self.set_agreement(&order, transaction, signed.fee, ChosenBy::Owner),
         }
         self.put(order);
-        self.graph.extend([signed.stored]);
+        self.graph_mut().extend([signed.stored]);
         self.holds.remove(&txid);
         sending.changed.extend(self.doubt_dropped(view, txid));
 
@@ -456,7 +457,7 @@ impl Book {
         }
         let attempts = vec![Attempt::new(txid, time, stage)];
         self.put(Order { attempts, height: self.highest_tip, ..self.new_order(terms) });
-        self.graph.insert(transaction);
+        self.graph_mut().insert(transaction);
     }
 }
 

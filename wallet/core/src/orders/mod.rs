@@ -45,6 +45,7 @@ mod terms;
 use core::fmt;
 use core::ops::{Not, RangeInclusive};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
@@ -73,7 +74,8 @@ pub use terms::{Recipient, SendAmount, Terms};
 pub struct Book {
     /// The oldest first.
     pub(crate) orders: Vec<Order>,
-    pub(crate) graph: Graph,
+    /// Copies of the book share it until one of them changes it: after a merge it has megabytes.
+    pub(crate) graph: Arc<Graph>,
     pub(crate) receipts: Vec<Receipt>,
     last_id: OrderId,
     /// Of open orders, and of finished ones that are in doubt.
@@ -186,6 +188,10 @@ impl Book {
 
     pub fn graph(&self) -> &Graph {
         &self.graph
+    }
+
+    pub(crate) fn graph_mut(&mut self) -> &mut Graph {
+        Arc::make_mut(&mut self.graph)
     }
 
     pub fn receipts(&self) -> &[Receipt] {

@@ -244,7 +244,11 @@ impl Book {
         needed.extend(open.iter().flat_map(|txid| review.rivals(*txid)));
         needed.extend(open);
         needed.sort_unstable();
-        self.graph.0.retain(|txid, _| needed.binary_search(txid).is_ok());
+
+        let is_needed = |txid: &Txid| needed.binary_search(txid).is_ok();
+        if !self.graph.0.keys().all(is_needed) {
+            self.graph_mut().0.retain(|txid, _| is_needed(txid));
+        }
         self.holds.retain(|txid, _| self.graph.contains(txid));
     }
 }

@@ -74,6 +74,26 @@ impl View {
         }
     }
 
+    /// What the transactions in the view spend, as far as a review needs it: the coins that an absent transaction
+    /// spends too, and the outputs of stored transactions, which lead from a rival to its descendants. A merge spends
+    /// thousands of other coins.
+    fn contested_spends(&self, graph: &Graph) -> Spends {
+        let (mut there, absent): (Vec<Txid>, Vec<Txid>) = graph.0.keys().partition(|txid| self.has(txid));
+        let contested = graph.spends(&absent);
+        let mut spends = Spends::new();
+        if contested.is_empty() {
+            return spends;
+        }
+
+        // If a view contradicts itself, the deeper transaction counts.
+        there.sort_by_cached_key(|txid| self.places[txid]);
+        for txid in there {
+            let coins = graph.inputs(&txid).filter(|coin| contested.contains_key(coin) || graph.contains(&coin.txid));
+            spends.extend(coins.map(|coin| (coin, txid)));
+        }
+        spends
+    }
+
     pub fn has(&self, txid: &Txid) -> bool {
         self.places.contains_key(txid)
     }
@@ -161,7 +181,7 @@ pub enum Fate {
 pub struct Review<'a> {
     pub(super) book: &'a Book,
     pub(super) view: &'a View,
-    /// What the transactions in the view spend.
+    /// See [`View::contested_spends`].
     present: Spends,
     /// The chain and the mempool as the wallet wants them: the view, with unsent transactions and without what they replace.
     planned: BTreeSet<Txid>,
@@ -170,12 +190,13 @@ pub struct Review<'a> {
 
 impl Book {
     pub fn review<'a>(&'a self, view: &'a View) -> Review<'a> {
-        let mut there: Vec<Txid> = view.places.keys().copied().collect();
-        // If a view contradicts itself, the deeper transaction counts.
-        there.sort_by_key(|txid| view.places[txid]);
-        let present = self.graph.spends(&there);
-        let (planned, planned_spends) = (there.into_iter().collect(), present.clone());
-        let mut review = Review { book: self, view, present, planned, planned_spends };
+        let present = view.contested_spends(&self.graph);
+        let planned = view.places.keys().copied().collect();
+        let mut review = Review { book: self, view, planned_spends: present.clone(), present, planned };
+        if self.attempts().all(|attempt| view.has(&attempt.txid)) {
+            return review;
+        }
+
         let held = self.attempts().filter(|attempt| attempt.is_held()).map(|attempt| attempt.txid);
         let held = held.chain(self.holds.keys().copied()).collect();
 

@@ -139,7 +139,7 @@ fn a_corrected_checksum_does_not_hide_tampering() {
     let mut envelope = Envelope::read(&path).unwrap();
     envelope.mark.network = "mainnet".to_owned();
     envelope.checksum = envelope.compute_checksum();
-    fs::write(&path, envelope.to_text().as_bytes()).unwrap();
+    envelope.write(&path).unwrap();
     let closed = Closed::read(&path).expect("the checksum fits");
     let error = closed.open(Some(&passphrase("correct horse"))).unwrap_err();
     assert!(matches!(error, FileError::WrongPassphrase { .. }));
@@ -160,7 +160,7 @@ fn a_file_cannot_ask_for_endless_work() {
         envelope.encryption.as_mut().unwrap().cost = cost;
         envelope.checksum = envelope.compute_checksum();
         let path = path.with_file_name("greedy");
-        fs::write(&path, envelope.to_text().as_bytes()).unwrap();
+        envelope.write(&path).unwrap();
         let error = Closed::read(&path).unwrap_err();
         assert!(error.to_string().contains("asks for too much"), "{cost:?}: {error}");
     }
@@ -299,7 +299,7 @@ fn a_passphrase_sealed_as_it_was_typed_opens() {
         let key = FileKey::derive(CHEAP, Hex::random().unwrap(), then).unwrap();
         let (keys, state) = (KeySource::from(words()), State::of_new_wallet());
         let envelope = Envelope::seal(mark(), Some(&key), &keys, &state).unwrap();
-        fs::write(&path, envelope.to_text().as_bytes()).unwrap();
+        envelope.write(&path).unwrap();
         let mut file = open(&path, Some(now)).unwrap();
         // The file can still be written, and read again.
         file.update(&ChangeSet::revealed(Keychain::Receive, 3)).unwrap();

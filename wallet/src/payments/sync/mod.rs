@@ -96,13 +96,19 @@ impl Wallet {
         Ok(synced)
     }
 
-    /// Locks the wallet, then syncs. It fails if the wallet file cannot be written.
+    /// Locks the wallet, then syncs. It fails if news cannot be written to the wallet file.
     pub fn lock_and_sync(&mut self, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<LockedState> {
         let lock = self.lock()?;
         let synced =
             nodes.fetching_once(|nodes| catch_up(self, nodes, options)).inspect_err(|_| self.report_unanswered())?;
 
-        self.file.update_locked(&lock, &synced.snapshot.changes)?;
+        // Each payment uses an address for its change. The next one stores that along with itself.
+        let changes = &synced.snapshot.changes;
+        if *changes == ChangeSet::used_rows(&changes.rows) {
+            self.file.postpone(changes);
+        } else {
+            self.file.update_locked(&lock, changes)?;
+        }
         self.save_cache(&synced.snapshot);
         Ok(LockedState::new(synced, Some(lock)))
     }

@@ -36,6 +36,7 @@ pub struct Outgoing {
     pub order: OrderId,
     pub txid: Txid,
     effects: Vec<Effect>,
+    awaits_result: bool,
     /// What is stored together with it, such as its label.
     pub notes: ChangeSet,
 }
@@ -46,6 +47,8 @@ pub struct Outgoing {
 pub struct StoredAttempt {
     pub order: OrderId,
     sending: Option<Sending>,
+    /// Whether its command is `send` or `retry`, which stores the orders again once it has printed its result.
+    awaits_result: bool,
 }
 
 impl StoredAttempt {
@@ -78,11 +81,12 @@ impl LockedState {
             circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
         }
 
+        let awaits_result = matches!(signed.command, Command::Begin { .. } | Command::Retry { .. });
         let added = self.synced.book.add_attempt(&self.synced.view, signed, &circumstances);
         let effects = added.map_err(|error| self.with_reference(error))?;
         let order = self.book.order_with(&txid).expect("the book has accepted the attempt");
         notes.merge(inherit_notes(wallet, &self.book, order, txid));
-        Ok(Outgoing { order: order.id(), txid, effects, notes })
+        Ok(Outgoing { order: order.id(), txid, effects, awaits_result, notes })
     }
 
     /// [`Self::prepare`] for a transaction that was signed earlier or elsewhere.
@@ -108,7 +112,7 @@ impl LockedState {
             Effect::Send(sending) => Some(sending),
             Effect::Store | Effect::Tell(_) => None,
         });
-        Ok(StoredAttempt { order: outgoing.order, sending })
+        Ok(StoredAttempt { order: outgoing.order, sending, awaits_result: outgoing.awaits_result })
     }
 
     /// Gives a stored attempt to a node, and stores the answer.
@@ -116,6 +120,10 @@ impl LockedState {
         let Some(sending) = attempt.sending else { return Ok(()) };
 
         let sent = self.send_stored(online, sending.txid);
+        if sent.is_ok() && attempt.awaits_result {
+            // One write stores the answer and the result. After a crash, the next sync finds the transaction.
+            return Ok(self.handle(Event::Answered(sending, Answer::Accepted)).map(drop)?);
+        }
         self.record_answer(&mut online.wallet, sending, sent)
     }
 

@@ -12,7 +12,7 @@ use super::paying::{Sent, Session};
 use super::reporting::EarlyReport;
 use super::{Printed, Reported, sent_in, to_json};
 use crate::files::waiter::Waiter;
-use crate::ledger::confirmations;
+use crate::ledger::{ChangeSet, confirmations};
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{LockedState, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
 use crate::program::advice::for_wallet;
@@ -38,7 +38,7 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
         return sent.report(session);
     };
 
-    let Session { context, mut online, synced, .. } = session;
+    let Session { context, mut online, mut synced, .. } = session;
     if sent.is_draft() {
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }
@@ -46,6 +46,8 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
     let failure = |source| ProgramError::Wait { order, source };
     let mut report = json!(sent);
 
+    // The node's answer cannot wait for the result. Without it, the next command only prints a note.
+    let _ = synced.store(&mut online.wallet, &ChangeSet::default());
     let waiter = Waiter::mark(&context.wallet, order);
     let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
     let mut synced = synced.unlock();
