@@ -108,6 +108,8 @@ pub enum Loss {
         by: Txid,
     },
     LeftMempool,
+    /// Neither the node nor the wallet file has this merge any more.
+    LeftChain,
     /// The wallet has signed or seen this transaction of its own, which would cancel it.
     OnHold {
         rival: Txid,

@@ -103,6 +103,7 @@ impl EventPrinter {
         let what = match cause {
             Loss::DoubleSpent { by } => format!("has lost its coins to another transaction, {by}"),
             Loss::LeftMempool => "has left the mempool".to_owned(),
+            Loss::LeftChain => "has left the chain".to_owned(),
             Loss::OnHold { rival } => {
                 format!("is not sent again, because another transaction of yours, {rival}, would cancel it")
             }

@@ -206,6 +206,15 @@ impl Nodes {
         }
     }
 
+    /// A transaction that has recently left the chain or the mempool.
+    pub fn lost_transaction(&mut self, txid: &Txid) -> Option<Transaction> {
+        let found = match self {
+            Nodes::Rpc(nodes) => nodes.ask(&|node| node.transaction_fate(txid, None)).ok()?.transaction,
+            Nodes::Light(client) => client.transactions()?.forgotten(txid)?.clone(),
+        };
+        (found.txid() == *txid).then_some(found)
+    }
+
     /// `None` if the chain is shorter.
     pub fn block_hash(&mut self, height: Height) -> Result<Option<BlockHash>> {
         match self {

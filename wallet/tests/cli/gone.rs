@@ -250,3 +250,25 @@ fn an_emptied_mempool_is_no_loss() {
     node.forget();
     assert_eq!(run(&home, "bob", &["history"]).json(), json!([]));
 }
+
+#[test]
+fn a_sync_reads_a_payers_history_once() {
+    let count_calls = |payments: usize| {
+        let (home, node, alice, bob) = two_wallets("replaced");
+        let pay = |_| {
+            node.pay(&alice, 10 * TALLY, Some(40), false);
+            txid(&run(&home, "alice", &["send", &bob, "9", "--yes"]))
+        };
+        let sent: Vec<String> = (0..payments).map(pay).collect();
+        run(&home, "bob", &["balance"]);
+        sent.iter().for_each(|txid| assert_eq!(run(&home, "alice", &["cancel", txid, "--yes"]).code, 0));
+
+        node.ledger().calls.clear();
+        assert_eq!(run(&home, "bob", &["balance"]).stderr.matches("is lost").count(), payments);
+        let calls = node.ledger().calls.clone();
+        ["getaddresshistory", "getrawtransaction"].map(|method| calls.iter().filter(|call| *call == method).count())
+    };
+
+    let [histories, _] = count_calls(1);
+    assert_eq!(count_calls(4), [histories, 4]);
+}

@@ -9,6 +9,7 @@ mod deadlines;
 mod fees;
 mod late;
 mod losses;
+mod merging;
 mod moved;
 mod partial;
 mod replacing;

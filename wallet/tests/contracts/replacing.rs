@@ -17,7 +17,7 @@ fn assert_bump_would_drop(person: &Person, txid: &str, dropped: &[&str]) {
 
 /// Runs a command with `--json` at a node that was restarted.
 #[track_caller]
-fn run_at(network: &Network, person: &Person, command: &[&str]) -> Ended {
+pub fn run_at(network: &Network, person: &Person, command: &[&str]) -> Ended {
     let place = network.place();
     let ended = person.run(&[command, &["--json"], &place.each_ref().map(String::as_str)].concat());
     assert_eq!(ended.code, 0, "{ended:?}");

@@ -91,7 +91,7 @@ fn a_killed_send_is_repeated_once() {
     }
 
     let (mut world, alice, ..) = world();
-    for (number, crash) in (0..).zip([("payment.written", 1), ("payment.sent", 1), ("file.done", 2)]) {
+    for (number, crash) in (0..).zip([("payment.written", 1), ("payment.sent", 1), ("file.done", 1)]) {
         world.ok(alice, &["balance"]);
         world.crash = Some(crash);
         assert!(world.run(alice, &["send", &shop(number), "1", "--yes"]).result.is_err());

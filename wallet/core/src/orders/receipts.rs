@@ -174,6 +174,15 @@ impl Book {
     }
 
     pub(super) fn tidy(&mut self, view: &View) {
+        // Nobody waits for a lost transfer, and without its transaction no conflict could ever end it.
+        let transfers =
+            self.orders.iter_mut().filter(|order| order.terms.recipients.is_empty() && order.purpose.is_none());
+        for attempt in transfers.flat_map(|order| &mut order.attempts) {
+            if attempt.stage == Stage::Gone && !self.graph.contains(&attempt.txid) {
+                attempt.stage = Stage::Dead;
+            }
+        }
+
         let review = self.review(view);
         let with_options = |order: &Order| Order { options: Some(review.request_of(order).options), ..order.clone() };
         let ended = review.ended_orders().into_iter();
@@ -186,7 +195,7 @@ impl Book {
                 self.shrink(view, &order, receipt);
             }
         }
-        self.forget_transactions(view);
+        self.forget_transactions(view, &[]);
         self.forget_circumstances();
     }
 
@@ -234,10 +243,12 @@ impl Book {
             .retain(|_, orders| open.range(orders.start()..).next().is_some_and(|id| id <= orders.end()));
     }
 
-    /// Keeps the attempts that can still confirm, their ancestors that are not final, and their rivals.
-    fn forget_transactions(&mut self, view: &View) {
+    /// Keeps the attempts that can still confirm, their ancestors that are not final, and their rivals. The `unneeded`
+    /// attempts stay only as ancestors or rivals of others.
+    #[doc(hidden)]
+    pub fn forget_transactions(&mut self, view: &View, unneeded: &[Txid]) {
         let review = self.review(view);
-        let open = self.attempts().filter(|attempt| attempt.stage != Stage::Dead);
+        let open = self.attempts().filter(|attempt| attempt.stage != Stage::Dead && !unneeded.contains(&attempt.txid));
         let open: Vec<Txid> = open.map(|attempt| attempt.txid).collect();
 
         let mut needed = self.graph.lineage(&open, &|txid| view.places.get(txid) == Some(&Place::Final));

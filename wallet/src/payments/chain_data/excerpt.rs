@@ -74,7 +74,8 @@ impl ExcerptQuery<'_> {
         derived: &Addresses,
     ) -> Result<Option<Update>, ClientError> {
         let state = self.state;
-        let stored: Vec<Txid> = state.book.graph().0.keys().chain(state.noted.keys()).copied().collect();
+        let attempts = state.book.attempts().map(|attempt| &attempt.txid);
+        let stored = state.book.graph().0.keys().chain(attempts).chain(state.noted.keys()).copied().collect();
 
         for _ in 0..MAX_ATTEMPTS {
             let tip = node.best_block_hash()?;
@@ -135,7 +136,7 @@ fn record_of(derived: &Addresses, transaction: AddressTransaction) -> Record {
 fn fetch_confirmed(
     node: &Client,
     addresses: &[Address],
-    txids: &[Txid],
+    txids: &BTreeSet<Txid>,
 ) -> Result<Vec<AddressTransaction>, ClientError> {
     let mut blocks: BTreeSet<BlockHash> = BTreeSet::new();
     for txid in txids {

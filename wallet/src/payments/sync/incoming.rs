@@ -88,7 +88,10 @@ impl Incoming<'_> {
             let received = old.received.checked_sub(old.spent).unwrap_or_default();
             let paid = old.spent.checked_sub(saturating_sum([old.received, old.fee])).unwrap_or_default();
             let loss = EndedPayment { paid, is_reorganised: true, ..loss_of(received, dates.of(old.height, old.time)) };
-            self.report_loss(old.txid, loss, &reason);
+            // Without a transfer within the wallet, nobody has less.
+            if received.max(paid) > Amount::ZERO {
+                self.report_loss(old.txid, loss, &reason);
+            }
         }
     }
 

@@ -142,6 +142,7 @@ fn cause_of_loss(book: &Book, review: &Review<'_>, attempt: &Attempt) -> Loss {
         Fate::Blocked { by: Some(by) } => Loss::DoubleSpent { by },
         Fate::Held if attempt.is_withdrawn => Loss::LeftMempool,
         Fate::Held => book.held_by(&attempt.txid).map_or(Loss::ParentWithheld, |rival| Loss::OnHold { rival }),
+        _ if !book.graph().contains(&attempt.txid) => Loss::LeftChain,
         _ => Loss::CoinMissing,
     }
 }

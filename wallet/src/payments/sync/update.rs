@@ -62,6 +62,11 @@ impl OrderUpdate {
 
         update.notes.merge(notes_of_ended(wallet, synced, &book.review(&view)));
         book.handle(&mut view, Event::LookEnded)?;
+
+        let merges = synced.buried_merges(&wallet.chain);
+        if !merges.is_empty() {
+            book.forget_transactions(&view, &merges);
+        }
         Ok(OrderUpdate { book, ..update })
     }
 

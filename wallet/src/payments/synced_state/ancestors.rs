@@ -7,6 +7,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 
 use super::SyncedState;
+use super::merges::forgotten_merges;
 use crate::ledger::{Ledger, OwnedCoin};
 use crate::orders::{Book, Event, Place, Stored, View};
 use crate::payments::Result;
@@ -46,13 +47,18 @@ impl SyncedState {
 
         let mut open: VecDeque<Txid> =
             coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect();
+        let merges: BTreeSet<Txid> = forgotten_merges(&self.book).collect();
         let mut seen = BTreeSet::new();
         let mut ancestors = Ancestors::default();
         let mut rewards = BTreeMap::new();
         let mut bytes = 0;
         let is_final = |height: &Option<Height>| Place::at(*height, tip) == Place::Final;
 
-        while let Some(txid) = open.pop_front().filter(|_| seen.len() < MAX_READ && bytes < MAX_BYTES) {
+        while let Some(txid) = open.pop_front() {
+            // A merge that the book has forgotten comes back in any case: the payment waits for it.
+            if (seen.len() >= MAX_READ || bytes >= MAX_BYTES) && !merges.contains(&txid) {
+                continue;
+            }
             if self.book.graph().contains(&txid) || own.get(&txid).is_some_and(is_final) || !seen.insert(txid) {
                 continue;
             }

@@ -5,12 +5,14 @@
 //! | `observe` | makes the value: asks where the transactions of the orders are |
 //! | `substitutes` | the last step of that: has the owner paid a stuck order in another way? |
 //! | `ancestors` | fetches the ancestors of a new transaction |
+//! | `merges` | which large transactions the book need not keep |
 //! | `locked` | [`LockedState`]: the same value with the wallet's lock, which can change and store the orders |
 //! | `broadcast` | its steps for a transaction: add it to its order, store it, and broadcast it |
 
 mod ancestors;
 mod broadcast;
 mod locked;
+mod merges;
 mod observe;
 mod substitutes;
 

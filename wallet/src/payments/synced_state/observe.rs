@@ -8,6 +8,7 @@ use tally_primitives::transaction::{Input, OutPoint, Transaction};
 use tally_primitives::units::Height;
 
 use super::SyncedState;
+use super::merges::{forgotten_merges, recover_merges};
 use super::substitutes::blind_spots_of;
 use crate::keys::Addresses;
 use crate::ledger::{Record, Snapshot, spends_any};
@@ -98,10 +99,14 @@ fn build_view(
         return Ok(View::default());
     }
 
+    let recovered = recover_merges(book, wallet.ledger(), nodes)?;
+    book.handle(&mut View::default(), Event::Fetched(recovered))?;
+
     // Where are the stored transactions?
     let stored = book.graph().0.keys();
     let parents = stored.clone().flat_map(|txid| book.graph().inputs(txid)).map(|coin| coin.txid);
-    let own = snapshot.waiting.iter().chain(wallet.chain.ledger.find(&stored.copied().chain(parents).collect()));
+    let txids = stored.copied().chain(parents).chain(forgotten_merges(book)).collect();
+    let own = snapshot.waiting.iter().chain(wallet.ledger().find(&txids));
     let mut records: BTreeMap<Txid, &Record> = own.map(|record| (record.txid, record)).collect();
     *foreign = ask_about_foreign(wallet, nodes, book, &records, snapshot.height)?;
     records.extend(foreign.records.iter().map(|(txid, record)| (*txid, record)));
@@ -259,8 +264,9 @@ fn find_orphaned(nodes: &mut Nodes, book: &Book, view: &View, tip: Height) -> Re
 
 /// A view with the places of the stored transactions.
 fn locate<'a>(book: &Book, record_of: impl Fn(&Txid) -> Option<&'a Record>, tip: Height) -> View {
-    let place = |txid: &Txid| Some((*txid, Place::at(record_of(txid)?.height, tip)));
-    let mut view = View { places: book.graph().0.keys().filter_map(place).collect(), ..View::default() };
+    let place = |txid: Txid| Some((txid, Place::at(record_of(&txid)?.height, tip)));
+    let txids = book.graph().0.keys().copied().chain(forgotten_merges(book));
+    let mut view = View { places: txids.filter_map(place).collect(), ..View::default() };
     view.add_ancestors(book.graph());
     view
 }
