@@ -76,6 +76,18 @@ fn each_failed_cancellation_stops_its_own_send() {
 }
 
 #[test]
+fn broadcast_warns_of_an_equal_cancelled_payment() {
+    let (_network, alice, bob) = alice_and_bob(2);
+    let address = bob.address();
+    let first = pay(&alice, &["send", &address, "30"]);
+    let second = alice.json(&["send", &address, "30", "--dry-run"]);
+    pay(&alice, &["cancel", &first]);
+
+    let sent = alice.run(&["broadcast", second["hex"].as_str().unwrap()]);
+    assert!(sent.code == 0 && sent.stderr.contains("order 1 pays the same"), "{sent:?}");
+}
+
+#[test]
 fn a_second_click_may_have_paid_the_first() {
     let (network, alice, bob) = alice_and_bob(1);
     let click = ["send", &bob.address(), "5", "--new-order"];

@@ -91,7 +91,9 @@ impl Review<'_> {
             }
             Fate::Unsent => None,
             Fate::Blocked { by: Some(rival) } if !self.view.has(&rival) => None,
-            Fate::Held if self.has_untold_hold(&attempt.txid) => Some(StatusChange::Gone(attempt.txid)),
+            Fate::Held if attempt.was_accepted() && self.has_untold_hold(&attempt.txid) => {
+                Some(StatusChange::Gone(attempt.txid))
+            }
             Fate::Blocked { .. } | Fate::Held => attempt.is_expected().then_some(StatusChange::Gone(attempt.txid)),
         };
         self.book.attempts().filter(|attempt| !self.view.hidden.contains(&attempt.txid)).filter_map(change).collect()

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 
-use super::{Book, Order, Review, Status, View};
+use super::{Attempt, Book, Order, Review, Status, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hold {
@@ -70,7 +70,9 @@ impl Book {
             return outputs.any(|output| !is_own(&output.lock) && !rival.outputs.contains(output));
         };
 
-        order.payments().any(|attempt| attempt.txid == *txid && !attempt.is_held())
+        // Another signer may have completed a draft.
+        let may_be_sent = |attempt: &Attempt| !attempt.is_held() || attempt.is_draft();
+        order.payments().any(|attempt| attempt.txid == *txid && may_be_sent(attempt))
             && !order.terms.recipients.is_empty()
             && !self.pays_in_full(order, rival)
     }

@@ -11,7 +11,7 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
 
 use super::paying::warn_of_drops;
-use crate::orders::{Answer, Command, Fate};
+use crate::orders::{Answer, Command, Fate, Terms};
 use crate::payments::removal::Removal;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids};
 use crate::program::{Context, Result};
@@ -81,11 +81,26 @@ fn send_own(
     let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
     let removal = Removal::find(online, synced, &replaced, &coins)?;
 
-    let command = Command::Broadcast { terms: online.wallet.terms_of(transaction), displaces };
+    let terms = online.wallet.terms_of(transaction);
+    let command = Command::Broadcast { terms: terms.clone(), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
     warn_of_drops(context, synced, &removal, &replaced)?;
+    warn_of_cancelling(context, synced, &terms, &Vec::from_iter(coins))?;
     synced.send_out(online, outgoing)?;
     note_replaced(context, transaction, &replaced);
+    Ok(())
+}
+
+/// A transaction that was made earlier, or by another signer, need not conflict with an equal one that was cancelled.
+fn warn_of_cancelling(context: &Context, synced: &SyncedState, terms: &Terms, coins: &[OutPoint]) -> Result<()> {
+    let review = synced.review();
+    for id in review.cancelling_orders(terms).into_iter().filter(|_| !terms.recipients.is_empty()) {
+        if review.coins_that_exclude(synced.book().order(id)?, coins).is_err() {
+            context
+                .notices
+                .warning(format_args!("order {id} pays the same and is being cancelled, but both may confirm"));
+        }
+    }
     Ok(())
 }
 
