@@ -87,8 +87,8 @@ impl ProgramError {
             }
             ProgramError::EndedUnpaid { .. } => "a payment after all needs a new order".to_owned(),
             ProgramError::MayPayTwice { order } => format!(
-                "try again when a block has the cancellation. For a second payment, which may confirm together with \
-                 the first, end the order with {}, and repeat this command",
+                "pay with the coin that its cancellation returns, once that is confirmed. For a second payment, which \
+                 may confirm together with the first, end the order with {}, and repeat this command",
                 quoted(Abandon(*order))
             ),
             ProgramError::PaidAfterAll { order } => format!(

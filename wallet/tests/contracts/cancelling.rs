@@ -137,6 +137,42 @@ fn what_a_copy_cancelled_waits_for_retry() {
 }
 
 #[test]
+fn what_a_copy_cancelled_is_sent_only_once() {
+    for is_block_first in [true, false] {
+        let (network, alice, bob) = alice_and_bob(2);
+        let send = ["send", &bob.address(), "1", "--yes"];
+        let txid = pay(&alice, &send[..3]);
+        let original = network.hex_of(&txid);
+        pay(&network.restore("copy", &alice).0, &["cancel", &txid]);
+        alice.text(&["balance", "--background"]);
+
+        if is_block_first {
+            network.mine_only(&[&original]);
+            alice.error(1, &send);
+        } else {
+            let new = pay(&alice, &send[..3]);
+            assert!(alice.error(1, &["cancel", &txid, "--yes"]).contains(&new));
+            network.mine_only(&[&original]);
+        }
+        network.mine(1);
+        assert_eq!(bob.confirmed(), TALLY);
+    }
+}
+
+#[test]
+fn a_fee_from_the_payment_holds_nothing() {
+    let (mut network, alice, bob) = alice_and_bob(1);
+    let all = alice.json(&["send", &bob.address(), "max", "--dry-run"]);
+    let txid = alice.text(&["broadcast", all["hex"].as_str().unwrap()]);
+    pay(&network.restore("copy", &alice).0, &["bump", txid.trim(), "--from-payment"]);
+    alice.text(&["balance"]);
+
+    network.lose_mempool();
+    alice.text(&["balance"]);
+    assert_eq!(network.mempool(), [txid.trim()]);
+}
+
+#[test]
 fn a_cancelled_parent_is_not_sent_again() {
     let (mut network, alice, bob) = alice_and_bob(1);
     let (copy, _) = network.restore("copy", &alice);
@@ -254,6 +290,29 @@ fn a_signer_resends_only_after_a_bump() {
         rent.network.mine(1);
         assert_eq!(rent.landlord.confirmed(), paid);
     }
+}
+
+#[test]
+fn a_hold_covers_a_bump_seen_later() {
+    let mut rent = Rent::pay();
+    rent.replace("bump", &rent.bob, &rent.alice);
+    let draft = rent.bob.receive("draft", &rent.bob.text(&["cancel", &rent.txid, "--yes"]));
+    rent.alice.text(&["sign", &draft, "--yes"]);
+    rent.alice.text(&["balance"]);
+
+    rent.network.lose_mempool();
+    assert!(rent.alice.run(&["balance"]).stderr.contains("retry 2-"));
+    assert!(rent.network.mempool().is_empty());
+}
+
+#[test]
+fn the_last_signer_hears_of_the_block() {
+    let Rent { network, alice, bob, txid, .. } = Rent::pay();
+    let draft = alice.receive("draft", &alice.text(&["cancel", &txid, "--yes"]));
+    bob.text(&["sign", &draft, "--output", "signed", "--yes"]);
+    network.mine(1);
+
+    assert!(bob.error(4, &["broadcast", "signed", "--replace"]).contains(&format!("{txid} is confirmed")));
 }
 
 #[cfg(unix)]

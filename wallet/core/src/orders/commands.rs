@@ -222,11 +222,11 @@ impl Review<'_> {
         }
 
         // The owner has cancelled a payment and makes it again. Only one of the two may confirm.
-        let cancelling =
-            equal.iter().find(|one| one.status == Status::Cancelling && request.intent == Intent::Unstated);
-        Ok(match cancelling {
-            Some(Receipt { order: Some(order), purpose: None, .. }) => Step::Sign(*order),
-            other => Step::Begin { conflicts_with: other.and_then(|receipt| receipt.order) },
+        let first =
+            self.cancelling_orders(&request.terms).first().copied().filter(|_| request.intent == Intent::Unstated);
+        Ok(match first.map(|id| self.book.order(id)).transpose()? {
+            Some(order) if order.is_cancelled && order.purpose.is_none() => Step::Sign(order.id),
+            _ => Step::Begin { conflicts_with: first },
         })
     }
 

@@ -180,9 +180,16 @@ impl Book {
     pub fn doubt_failed_cancellations(&mut self, view: &View, terms: &Terms) {
         for index in 0..self.orders.len() {
             let order = &self.orders[index];
-            let is_equal = order.is_cancelled && order.terms.digest == terms.digest;
+            if order.terms.digest != terms.digest {
+                continue;
+            }
 
-            if is_equal && self.review(view).has_untold_payment(order) {
+            // An equal `send` means an order in doubt anyway.
+            let has_failed = match self.is_cancelled_elsewhere(order) {
+                true => !order.doubt.exists && self.review(view).status(order).is_paid(),
+                false => order.is_cancelled && self.review(view).has_untold_payment(order),
+            };
+            if has_failed {
                 let doubt = &mut self.orders[index].doubt;
                 doubt.begin();
                 doubt.has_cancellation_failed = true;
@@ -272,12 +279,6 @@ impl Book {
         for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
             attempt.stage = if view.has(&attempt.txid) { Stage::Accepted } else { Stage::Gone };
         }
-
-        // The owner has asked for this payment again, and knows that a block has it.
-        let payments: Vec<Txid> = order.payments().map(|attempt| attempt.txid).collect();
-        if payments.iter().any(|txid| view.is_confirmed(txid)) {
-            self.holds.retain(|txid, _| !payments.contains(txid));
-        }
     }
 
     /// With `--again` the owner says that they know of the equal payment.
@@ -291,6 +292,7 @@ impl Book {
 
     fn end_doubt(&mut self, view: &View, id: OrderId) {
         self.note_status_told(view, id);
+        self.release_if_paid(view, id);
         if let Ok(order) = self.order_mut(id) {
             order.doubt.end();
         }

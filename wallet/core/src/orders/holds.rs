@@ -7,14 +7,17 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 
-use super::{Attempt, Book, Order, Review, Status, View};
+use super::{Attempt, Book, Order, OrderId, Review, Status, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hold {
     rival: Txid,
+    /// Whether the rival only pays the coins back. Then an equal payment makes this one again.
+    is_cancellation: bool,
     /// Whether a command has said that only the hold keeps the payment from being sent.
     pub is_told: bool,
 }
@@ -26,8 +29,27 @@ impl Book {
         self.holds.get(txid).map(|hold| hold.rival)
     }
 
-    pub(super) fn is_on_hold(&self, order: &Order) -> bool {
-        order.payments().next_back().is_some_and(|newest| self.holds.contains_key(&newest.txid))
+    /// The hold on the order's newest payment.
+    pub(super) fn hold_of(&self, order: &Order) -> Option<Hold> {
+        self.holds.get(&order.payments().next_back()?.txid).copied()
+    }
+
+    /// Whether a co-signer or a copy has cancelled an order, and this wallet has not.
+    pub(super) fn is_cancelled_elsewhere(&self, order: &Order) -> bool {
+        !order.is_cancelled && self.hold_of(order).is_some_and(|hold| hold.is_cancellation)
+    }
+
+    /// Whether this wallet has withdrawn a payment, or a co-signer or a copy has cancelled it.
+    pub(super) fn is_unwanted(&self, payment: &Attempt) -> bool {
+        payment.is_withdrawn || self.holds.get(&payment.txid).is_some_and(|hold| hold.is_cancellation)
+    }
+
+    /// The owner has heard that the order is paid, and still wants it.
+    pub(super) fn release_if_paid(&mut self, view: &View, id: OrderId) {
+        let payments = Vec::from_iter(self.order(id).into_iter().flat_map(Order::payments).map(|paid| paid.txid));
+        if payments.iter().any(|txid| view.is_confirmed(txid)) {
+            self.holds.retain(|txid, _| !payments.contains(txid));
+        }
     }
 
     /// Calls [`Book::hold_payments_against`] for the double spends that a node has.
@@ -44,7 +66,8 @@ impl Book {
     /// wallet and of its policies.
     #[doc(hidden)]
     pub fn hold_payments_against(&mut self, rival: &Transaction, is_own: &dyn Fn(&LockHash) -> bool) -> Vec<Txid> {
-        let hold = Hold { rival: rival.txid(), is_told: false };
+        let is_cancellation = rival.outputs.iter().all(|output| is_own(&output.lock));
+        let hold = Hold { rival: rival.txid(), is_cancellation, is_told: false };
         // The owner has decided about each attempt, and about what it replaces.
         if self.order_with(&hold.rival).is_some() {
             return Vec::new();
@@ -55,8 +78,8 @@ impl Book {
         let is_cancelled = |txid: &Txid| {
             self.graph.inputs(txid).any(|coin| coins.contains(&coin)) && self.leaves_unpaid(rival, txid, is_own)
         };
-        let free = self.graph.0.keys().copied().filter(|txid| !self.holds.contains_key(txid));
-        let cancelled: Vec<Txid> = free.filter(is_cancelled).collect();
+        let is_news = |txid: &Txid| self.holds.get(txid).is_none_or(|old| is_cancellation && !old.is_cancellation);
+        let cancelled: Vec<Txid> = self.graph.0.keys().copied().filter(is_news).filter(is_cancelled).collect();
 
         self.holds.extend(cancelled.iter().map(|txid| (*txid, hold)));
         cancelled
@@ -64,16 +87,17 @@ impl Book {
 
     /// Whether the wallet may send a stored transaction by itself, and `rival` does not pay its recipients.
     fn leaves_unpaid(&self, rival: &Transaction, txid: &Txid, is_own: &dyn Fn(&LockHash) -> bool) -> bool {
+        let Some(loser) = self.graph.get(txid) else { return false };
+        let conflict = Conflict { loser, winner: rival, was_confirmed: false };
         let Some(order) = self.order_with(txid) else {
             // Another copy has made this ancestor of an attempt.
-            let mut outputs = self.graph.get(txid).into_iter().flat_map(|ancestor| &ancestor.outputs);
-            return outputs.any(|output| !is_own(&output.lock) && !rival.outputs.contains(output));
+            return conflict.outcome_for_payer(is_own) != Outcome::Replaced;
         };
 
         // Another signer may have completed a draft.
         let may_be_sent = |attempt: &Attempt| !attempt.is_held() || attempt.is_draft();
         order.payments().any(|attempt| attempt.txid == *txid && may_be_sent(attempt))
-            && !order.terms.recipients.is_empty()
+            && conflict.outcome_for_payer(|lock| !order.terms.pays(lock)) != Outcome::Replaced
             && !self.pays_in_full(order, rival)
     }
 }

@@ -240,6 +240,10 @@ impl Book {
     pub(super) fn adopt(&mut self, view: &View, now: UnixTime) {
         for txid in self.review(view).strangers_that_conflict() {
             let found = self.graph.get(&txid).and_then(|transaction| self.review(view).order_paid_by(transaction));
+            // The owner may have signed its cancellation before this wallet has seen it.
+            let hold = found.and_then(|id| self.hold_of(self.order(id).ok()?));
+            self.holds.extend(hold.map(|hold| (txid, hold)));
+
             if let Some(order) = found.and_then(|id| self.order_mut(id).ok()) {
                 order.attempts.push(Attempt::new(txid, now, Stage::Accepted));
             }

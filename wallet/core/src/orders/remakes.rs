@@ -22,7 +22,7 @@ impl Review<'_> {
     pub(super) fn is_being_cancelled(&self, order: &Order) -> bool {
         match self.status(order) {
             Status::Cancelling => true,
-            Status::Pending | Status::Paused | Status::Blocked => self.book.is_on_hold(order),
+            Status::Pending | Status::Paused | Status::Blocked => self.book.is_cancelled_elsewhere(order),
             _ => false,
         }
     }
@@ -39,8 +39,8 @@ impl Review<'_> {
     pub fn failed_cancellation(&self, terms: &Terms) -> Option<OrderId> {
         let has_failed = |receipt: &Receipt| {
             let open = receipt.order.and_then(|id| self.book.order(id).ok());
-            let is_on_hold = open.is_some_and(|order| !order.is_cancelled && self.book.is_on_hold(order));
-            self.may_seem_cancelled(receipt) || is_on_hold && receipt.status.is_paid()
+            let is_cancelled = open.is_some_and(|order| self.book.is_cancelled_elsewhere(order));
+            self.may_seem_cancelled(receipt) || is_cancelled && receipt.status.is_paid()
         };
         self.equal_orders(terms).into_iter().find(has_failed)?.order
     }
@@ -51,15 +51,16 @@ impl Review<'_> {
         let order = self.book.order_with(txid)?;
         let old = order.attempt(txid)?;
         // If the cancellation has got lost, the old payment must be cancelled again.
-        if self.paying_attempt(order).is_some_and(|paid| paid.is_withdrawn) {
+        if self.paying_attempt(order).is_some_and(|paid| self.book.is_unwanted(paid)) {
             return None;
         }
 
         // New recipients or amounts withdraw an attempt too.
         let has_same_terms = self.book.graph.get(txid).is_none_or(|paid| order.terms.are_met_by(paid, old.max_to));
-        let was_cancelled = old.is_cancellation || old.is_withdrawn && has_same_terms;
+        let was_cancelled = old.is_cancellation || self.book.is_unwanted(old) && has_same_terms;
 
-        let is_remake = |new: &&Order| !new.is_cancelled && (new.id == order.id || new.replaces(order));
+        let is_wanted = |new: &Order| !new.is_cancelled && !self.book.is_cancelled_elsewhere(new);
+        let is_remake = |new: &&Order| is_wanted(new) && (new.id == order.id || new.replaces(order));
         let remake = self.book.orders.iter().filter(is_remake).min_by_key(|new| new.id != order.id)?;
         let newest = self.paying_attempt(remake).or(remake.payments().next_back())?;
         was_cancelled.then_some(newest.txid)

@@ -449,7 +449,9 @@ impl<'a> Review<'a> {
                 Status::Unsigned
             }
             (_, Some(newest)) if newest.is_held() && newest.stage != Stage::Draft => Status::Paused,
-            (_, Some(newest)) if self.book.is_on_hold(order) && self.fate(newest.txid) == Fate::Held => Status::Paused,
+            (_, Some(newest)) if self.book.hold_of(order).is_some() && self.fate(newest.txid) == Fate::Held => {
+                Status::Paused
+            }
             _ => Status::Blocked,
         }
     }

@@ -86,7 +86,15 @@ fn send_own(
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
     warn_of_drops(context, synced, &removal, &replaced)?;
     warn_of_cancelling(context, synced, &terms, &Vec::from_iter(coins))?;
-    synced.send_out(online, outgoing)?;
+    synced.send_out(online, outgoing).map_err(|error| match (&error, synced.review().fate(txid)) {
+        // The order of the original may be in another signer's wallet.
+        (WalletError::Nodes(NodesError::Refused { .. }), Fate::Blocked { by: Some(original) })
+            if replacement.replace && synced.view().is_confirmed(&original) =>
+        {
+            WalletError::TooLate(WaitingError::Confirmed { txid: original })
+        }
+        _ => error,
+    })?;
     note_replaced(context, transaction, &replaced);
     Ok(())
 }

@@ -44,7 +44,8 @@ impl UnpaidOrder {
     /// The orders whose payments must not confirm together with the next one. The repeated one is the last.
     pub fn conflicting(self, synced: &SyncedState, terms: &Terms) -> Vec<OrderId> {
         let Some(earlier) = self.earlier() else { return Vec::new() };
-        let is_remake = synced.book().order(earlier).is_ok_and(Order::is_cancelled);
+        let is_remake =
+            matches!(self, UnpaidOrder::New { .. }) || synced.book().order(earlier).is_ok_and(Order::is_cancelled);
 
         let others = if is_remake { synced.review().cancelling_orders(terms) } else { Vec::new() };
         others.into_iter().filter(|id| *id != earlier).chain([earlier]).collect()

@@ -39,7 +39,6 @@ pub(super) fn select_coins(
     let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
     let conflicting = order.conflicting(synced, &request.terms);
     let replaced = synced.payments_of(&conflicting);
-    let reference = earlier.map(|order| order.reference());
     let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
     let agreement = kept.and_then(|order| synced.book().agreement(order));
 
@@ -69,7 +68,7 @@ pub(super) fn select_coins(
         parents: Parents::default(),
     };
     let mut planner = Planner { synced, ledger: online.wallet.ledger(), nodes: &mut online.nodes, pricing };
-    let priced = match agreement.as_ref().zip(reference) {
+    let priced = match agreement.as_ref().zip(earlier.map(|order| order.reference())) {
         Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
         None => planner
             .plan_conflicting(&conflicting, target, &spendable.coins)
