@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 use crate::files::replace::open_regular;
 use crate::keys::hide_in_debug;
 
-/// What comes right before the digits.
+/// The JSON text before the hex digits of the payload.
 const START: &str = "\"payload\": \"";
 
 /// The usual fields before the payload are far shorter.

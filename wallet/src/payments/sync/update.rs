@@ -22,7 +22,7 @@ pub(super) struct OrderUpdate {
     pub events: Vec<PaymentEvent>,
     /// The book that counts the events as reported, without the orders that are finished.
     pub book: Book,
-    /// What is stored together with it.
+    /// Other changes to the wallet file, saved in the same write as the book.
     pub notes: ChangeSet,
 }
 

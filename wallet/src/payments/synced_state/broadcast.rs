@@ -37,7 +37,7 @@ pub struct Outgoing {
     pub txid: Txid,
     effects: Vec<Effect>,
     awaits_result: bool,
-    /// What is stored together with it, such as its label.
+    /// Other changes to the wallet file, such as a label, saved in the same write as the order.
     pub notes: ChangeSet,
 }
 
