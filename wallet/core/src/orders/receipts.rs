@@ -173,8 +173,8 @@ impl Book {
         book
     }
 
-    pub(super) fn tidy(&mut self, view: &View) {
-        // Nobody waits for a lost transfer, and without its transaction no conflict could ever end it.
+    /// Nobody waits for a lost transfer, and without its transaction no conflict could ever end it.
+    fn end_lost_transfers(&mut self) {
         let transfers =
             self.orders.iter_mut().filter(|order| order.terms.recipients.is_empty() && order.purpose.is_none());
         for attempt in transfers.flat_map(|order| &mut order.attempts) {
@@ -182,6 +182,10 @@ impl Book {
                 attempt.stage = Stage::Dead;
             }
         }
+    }
+
+    pub(super) fn tidy(&mut self, view: &View) {
+        self.end_lost_transfers();
 
         let review = self.review(view);
         let with_options = |order: &Order| Order { options: Some(review.request_of(order).options), ..order.clone() };

@@ -78,7 +78,7 @@ fn send_own(
         displaces.push(synced.import(&old, online.wallet.terms_of(&old), Answer::Accepted)?);
     }
 
-    let coins = transaction.inputs.iter().map(|input| input.outpoint).collect();
+    let coins = spent_coins(transaction);
     let removal = Removal::find(online, synced, &replaced, &coins)?;
 
     let terms = online.wallet.terms_of(transaction);
@@ -86,23 +86,33 @@ fn send_own(
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
     warn_of_drops(context, synced, &removal, &replaced)?;
     warn_of_cancelling(context, synced, &terms, &Vec::from_iter(coins))?;
-    synced.send_out(online, outgoing).map_err(|error| match (&error, synced.review().fate(txid)) {
-        // The order of the original may be in another signer's wallet.
-        (WalletError::Nodes(NodesError::Refused { .. }), Fate::Blocked { by: Some(original) })
-            if replacement.replace && synced.view().is_confirmed(&original) =>
-        {
-            WalletError::TooLate(WaitingError::Confirmed { txid: original })
-        }
-        _ => error,
-    })?;
+
+    synced.send_out(online, outgoing).map_err(|error| explain_refusal(error, synced, txid, replacement))?;
     note_replaced(context, transaction, &replaced);
     Ok(())
 }
 
+/// The order of the original may be in another signer's wallet. Then only `--replace` shows that the transaction was
+/// meant to replace its confirmed rival.
+fn explain_refusal(error: WalletError, synced: &SyncedState, txid: Txid, replacement: Replacement) -> WalletError {
+    if replacement.replace
+        && matches!(error, WalletError::Nodes(NodesError::Refused { .. }))
+        && let Fate::Blocked { by: Some(original) } = synced.review().fate(txid)
+        && synced.view().is_confirmed(&original)
+    {
+        return WalletError::TooLate(WaitingError::Confirmed { txid: original });
+    }
+    error
+}
+
 /// A transaction that was made earlier, or by another signer, need not conflict with an equal one that was cancelled.
 fn warn_of_cancelling(context: &Context, synced: &SyncedState, terms: &Terms, coins: &[OutPoint]) -> Result<()> {
+    if terms.recipients.is_empty() {
+        return Ok(());
+    }
+
     let review = synced.review();
-    for id in review.cancelling_orders(terms).into_iter().filter(|_| !terms.recipients.is_empty()) {
+    for id in review.cancelling_orders(terms) {
         if review.coins_that_exclude(synced.book().order(id)?, coins).is_err() {
             context
                 .notices
@@ -168,6 +178,10 @@ fn is_payer(wallet: &mut Wallet, transaction: &Transaction) -> Result<bool, Wall
     Ok(false)
 }
 
+fn spent_coins(transaction: &Transaction) -> BTreeSet<OutPoint> {
+    transaction.inputs.iter().map(|input| input.outpoint).collect()
+}
+
 fn spent_locks(transaction: &Transaction) -> BTreeSet<LockHash> {
     transaction.inputs.iter().map(|input| input.witness.policy.hash()).collect()
 }
@@ -187,27 +201,30 @@ fn find_replaced(
     payer: Option<&SyncedState>,
     transaction: &Transaction,
 ) -> Result<Vec<Txid>, WalletError> {
-    let spent: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
+    let spent = spent_coins(transaction);
     let mut found = BTreeSet::new();
     if let Some(synced) = payer {
         let snapshot = &synced.snapshot;
         let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
         found.extend(coins.filter_map(|coin| coin.spent_by));
         found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
-
-        let book = synced.book();
-        let review = synced.review();
-        let newest =
-            book.orders().iter().filter(|order| !order.is_cancelled()).filter_map(|order| order.payments().last());
-        let is_on_hold =
-            |txid: &Txid| book.held_by(txid) == Some(transaction.txid()) && review.fate(*txid) == Fate::Held;
-        found.extend(newest.map(|attempt| attempt.txid).filter(is_on_hold));
+        found.extend(payments_on_hold(synced, transaction.txid()));
     }
+
     let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
     found.extend(coins_of(params, nodes, transaction)?.into_iter().filter(is_spent).filter_map(|coin| coin.spent_by));
     // The transaction itself may be in the mempool already.
     found.remove(&transaction.txid());
     Ok(found.into_iter().collect())
+}
+
+fn payments_on_hold(synced: &SyncedState, rival: Txid) -> Vec<Txid> {
+    let book = synced.book();
+    let review = synced.review();
+
+    let wanted = book.orders().iter().filter(|order| !order.is_cancelled());
+    let newest = wanted.filter_map(|order| order.payments().last()).map(|attempt| attempt.txid);
+    newest.filter(|txid| book.held_by(txid) == Some(rival) && review.fate(*txid) == Fate::Held).collect()
 }
 
 /// The coins at the addresses that a transaction spends from. Light mode finds none: it looks at the wallet's own addresses only.
