@@ -94,6 +94,10 @@ fn a_second_click_may_have_paid_the_first() {
     alice.error(4, &[&click[..], &["--fee-rate", "0", "--yes"]].concat());
     let second = pay(&alice, &click);
 
+    let table = alice.text(&["orders"]);
+    let first = table.lines().find(|row| row.contains("paused, in doubt")).unwrap();
+    assert!(first.contains(" 5.00000000 "), "{table}");
+
     for blocks in [0, 101] {
         network.mine(blocks);
         assert!(alice.error(1, &["retry", "1", "--yes"]).contains(&format!("{second} pays a recipient")));

@@ -112,6 +112,8 @@ impl Review<'_> {
         let attempt = self.subject(order)?;
         let transaction = self.book.graph.get(&attempt.txid);
         let differs = |transaction: &Transaction| !order.terms.are_met_by(transaction, attempt.max_to);
+        let rival = self.partial_payment(order).and_then(|txid| self.book.graph.get(&txid));
+
         Some(Receipt {
             order: Some(order.id),
             purpose: order.purpose.clone(),
@@ -121,8 +123,7 @@ impl Review<'_> {
             fee: attempt.fee,
             size: transaction.map_or(0, Transaction::encoded_size),
             time: order.attempts.first().map(|first| first.time),
-            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs)
-                || self.partial_payment(order).is_some(),
+            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs) || rival.is_some_and(differs),
             doubt: order.doubt,
             options: order.options.clone().filter(|_| order.doubt.exists()),
         })

@@ -358,7 +358,8 @@ impl<'a> Review<'a> {
         candidates.min_by_key(|order| !order.terms.are_met_by(transaction, None)).map(Order::id)
     }
 
-    /// A transaction of the wallet that has taken the order's coins, and pays only a part of it.
+    /// A transaction of the wallet that has taken the order's coins, and pays a part of it. One that belongs to an equal
+    /// order pays all of it.
     pub fn partial_payment(&self, order: &Order) -> Option<Txid> {
         if self.paying_attempt(order).is_some() {
             return None;
