@@ -222,9 +222,11 @@ impl OnlineWallet {
     }
 
     /// The wallet shows a contract's coins as long as they are there, also one that was restored from its words. Nothing depends on it, and the next look
-    /// tries again.
+    /// tries again. So it does not wait for the wallet's lock.
     pub fn keep_listed(&mut self, name: &str, policy: &SpendingPolicy) {
-        if !self.remembers(policy) {
+        if !self.remembers(policy)
+            && let Ok(_lock) = self.wallet.file.try_lock()
+        {
             let _ = self.remember(name, policy);
         }
     }

@@ -1,9 +1,12 @@
 //! Transactions with a deadline, after which somebody else can take the coins: rising fees, a full disk, a bumped payment.
 
+use std::time::Duration;
+
 use serde_json::Value;
+use tally_wallet::files::replace::FileLock;
 
 use super::channel::Channel;
-use super::support::{Network, TALLY, until};
+use super::support::{Network, Person, TALLY, until};
 use super::swap::{Swap, assert_nearly};
 
 #[test]
@@ -64,6 +67,51 @@ fn a_claim_does_not_need_the_other_network() {
     swap.second.mine(1);
     swap.alice[0].error(5, &["swap", "next", &swap.state(0), "--yes"]);
     assert_nearly(swap.alice[1].confirmed(), 25);
+}
+
+/// Runs a command while this process holds the wallet's lock. Returns its warnings: a wait for the lock ends with one.
+fn run_while_locked(person: &Person, command: &[&str]) -> String {
+    let _lock = FileLock::acquire(&person.file, Duration::from_secs(60)).unwrap();
+    let ended = person.run(command);
+    assert_eq!(ended.code, 0, "{ended:?}");
+    ended.stderr
+}
+
+#[test]
+fn a_claim_does_not_wait_for_the_lock() {
+    let swap = Swap::agree();
+    swap.alice_next();
+    swap.first.mine(1);
+    swap.bob_next();
+    swap.second.mine(1);
+
+    // The second command checks the fee of the claim.
+    for _ in 0..2 {
+        assert_eq!(run_while_locked(&swap.alice[0], &["swap", "next", &swap.state(0), "--yes"]), "");
+    }
+    swap.second.mine(1);
+    assert_nearly(swap.alice[1].confirmed(), 25);
+}
+
+#[test]
+fn a_refund_does_not_wait_for_the_lock() {
+    let Channel { network, payer, .. } = &Channel::open();
+    network.mine_until(payer.json(&["channel", "status", "pay"])["refund_height"].as_u64().unwrap());
+
+    assert_eq!(run_while_locked(payer, &["channel", "refund", "pay"]), "");
+    network.mine(1);
+    assert_nearly(payer.confirmed(), 50);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_closing_is_sent_without_the_lock() {
+    let channel = Channel::open();
+    channel.pay("3");
+
+    assert!(run_while_locked(&channel.receiver, &["channel", "close", "earn"]).contains("taken anyway"));
+    channel.network.mine(1);
+    assert_nearly(channel.receiver.confirmed(), 3);
 }
 
 #[test]

@@ -224,7 +224,7 @@ impl Contract for Channel<'_> {
 
     fn risk(&mut self, step: &ChannelStep) -> Result<Risk> {
         Ok(match step {
-            ChannelStep::Close { .. } | ChannelStep::SpeedUp | ChannelStep::Refund => Risk::TooLate,
+            ChannelStep::Close { .. } => Risk::Outdated,
             // The first transaction was made when the channel was opened: sending it again costs nothing.
             _ => Risk::None,
         })

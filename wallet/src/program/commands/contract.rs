@@ -119,17 +119,19 @@ pub(super) trait Contract {
     fn deadline(&self) -> Option<String>;
 }
 
-/// The money that can be lost with a step.
+/// How a step can lose money if another process acts at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Risk {
+    /// It needs no lock. Two claims or two refunds spend the same coin, so only one of them confirms.
     None,
-    /// It takes coins out of the contract. If it comes too late, they are lost, so it waits for no lock.
-    TooLate,
+    /// It closes a channel, and `channel receive` may be storing a better payment. A late closing loses all payments,
+    /// so it is sent even if the wait for the lock times out.
+    Outdated,
     /// It pays into the contract, and must not do so twice.
     Twice,
 }
 
-/// Takes the next step. One that changes something is decided a second time under the wallet's lock: since the first look, another process or a copy
+/// Takes the next step. One with a [`Risk`] is decided a second time under the wallet's lock: since the first look, another process or a copy
 /// of the state file may have taken it, or the owner may have thought about the question for a day.
 pub(super) fn advance<C: Contract>(notices: &Notices, contract: &mut C) -> Result<C::Shown> {
     let (mut view, mut step) = contract.look()?;
@@ -137,7 +139,7 @@ pub(super) fn advance<C: Contract>(notices: &Notices, contract: &mut C) -> Resul
     let risk = contract.risk(&step)?;
     if risk != Risk::None {
         lock = match contract.lock() {
-            Err(error) if risk == Risk::TooLate => {
+            Err(error) if risk == Risk::Outdated => {
                 notices.warning(format_args!("{error}; the coins are taken anyway"));
                 None
             }

@@ -704,7 +704,6 @@ impl Contract for Swap<'_> {
                 self.ask()?;
                 Risk::Twice
             }
-            SwapStep::Claim(_) | SwapStep::Refund | SwapStep::Wait(SwapWait::Confirmation) => Risk::TooLate,
             _ => Risk::None,
         })
     }
