@@ -57,17 +57,16 @@ fn measure_merge() {
     network.mine(100);
     merged.text(&["coins", "merge", "--yes"]);
 
-    let address = bank.address();
-    let mut depth = 0;
-    for blocks in [2, 4] {
-        network.mine(blocks);
-        depth += blocks;
+    let measure = |title: &str, command: &[&str]| compare(title, [&unmerged; RUNS].into_iter(), &merged, command);
+    network.mine(2);
+    measure("balance, 2 blocks after a merge", &["balance"]);
+    network.mine(4);
+    measure("balance, 6 blocks after a merge", &["balance"]);
 
-        for command in [&["balance"][..], &["send", &address, "0.001", "--yes"]] {
-            let title = format!("{}, {depth} blocks after a merge", command[0]);
-            compare(&title, [&unmerged; RUNS].into_iter(), &merged, command);
-        }
-    }
+    // Each payment spends from another transaction of the merge, which the wallet file must then store again.
+    let send = ["send", &bank.address(), "0.001", "--yes"];
+    measure(&format!("send, the first {RUNS} after that"), &send);
+    measure(&format!("send, the next {RUNS}"), &send);
 }
 
 /// Prints the median times of a command.
