@@ -42,6 +42,7 @@ pub struct Bill {
     pub sends: u32,
     /// Whether the owner may have a reason to doubt one of its payments.
     pub may_be_doubted: bool,
+    pub has_abandoned_order: bool,
     /// The coins that the owner named. Without any, the wallet may choose.
     pub coins: Vec<OutPoint>,
     pub is_from_policy: bool,

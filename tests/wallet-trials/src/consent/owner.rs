@@ -180,7 +180,7 @@ impl Session {
         let printed = self.run(wallet, line);
         self.check_result(bill, line, &printed);
         if !may_be_doubted {
-            self.check_undoubted_send(line, &printed);
+            self.check_undoubted_send(bill, line, &printed);
         }
         if let Some(draft) = printed.draft().filter(|_| !line.has("--dry-run")) {
             self.write("draft", &draft);
@@ -332,6 +332,10 @@ impl Session {
             _ => {
                 let printed = self.run_as_printed(wallet, &line);
                 self.check_wallet(wallet, &line, &printed);
+
+                if let Some(bill) = bill {
+                    self.judge.bills[bill].has_abandoned_order |= line.has("abandon") && printed.code == 0;
+                }
             }
         }
     }

@@ -16,8 +16,11 @@ const DEAD_ENDS: [&str; 4] = ["is being cancelled", "was cancelled", "was abando
 
 impl Session {
     /// Judges a `send` for a bill whose earlier payments have all gone well, as far as the owner knows.
-    pub fn check_undoubted_send(&mut self, line: &CommandLine, printed: &Printed) {
-        let is_excused = |error: &str| EXCUSES.iter().any(|excuse| error.contains(excuse));
+    pub fn check_undoubted_send(&mut self, bill: usize, line: &CommandLine, printed: &Printed) {
+        // With the coins of an abandoned order, an equal payment without change is the very same transaction.
+        let duplicate = self.judge.bills[bill].has_abandoned_order.then_some("belongs to another order");
+        let is_excused = |error: &str| EXCUSES.into_iter().chain(duplicate).any(|excuse| error.contains(excuse));
+
         let holds = printed.new_txid().is_some()
             || printed.draft().is_some()
             || printed.code == 0 && line.has("--dry-run")
