@@ -106,6 +106,19 @@ fn a_second_click_may_have_paid_the_first() {
 }
 
 #[test]
+fn a_part_of_max_pays_otherwise() {
+    let (mut network, alice, bob) = alice_and_bob(2);
+    let address = bob.address();
+    pay(&alice, &["send", &address, "max"]);
+    network.lose_mempool();
+
+    pay(&network.restore("copy", &alice).0, &["send", &address, "1"]);
+    network.mine(1);
+    assert_eq!(bob.confirmed(), TALLY);
+    assert_eq!(alice.json(&["orders"])[0]["pays_otherwise"], true);
+}
+
+#[test]
 fn two_failed_clicks_are_retried_once() {
     let (_network, alice, bob) = alice_and_bob(1);
     for _ in 0..2 {

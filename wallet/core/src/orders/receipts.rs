@@ -112,7 +112,12 @@ impl Review<'_> {
         let attempt = self.subject(order)?;
         let transaction = self.book.graph.get(&attempt.txid);
         let differs = |transaction: &Transaction| !order.terms.are_met_by(transaction, attempt.max_to);
-        let rival = self.partial_payment(order).and_then(|txid| self.book.graph.get(&txid));
+
+        // Any amount meets `max`, so a rival pays the same only if its order is equal too.
+        let rival_differs = |txid: Txid| {
+            self.book.order_with(&txid).is_none_or(|other| other.terms.digest != order.terms.digest)
+                || self.book.graph.get(&txid).is_some_and(differs)
+        };
 
         Some(Receipt {
             order: Some(order.id),
@@ -123,7 +128,8 @@ impl Review<'_> {
             fee: attempt.fee,
             size: transaction.map_or(0, Transaction::encoded_size),
             time: order.attempts.first().map(|first| first.time),
-            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs) || rival.is_some_and(differs),
+            pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs)
+                || self.partial_payment(order).is_some_and(rival_differs),
             doubt: order.doubt,
             options: order.options.clone().filter(|_| order.doubt.exists()),
         })
