@@ -10,7 +10,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::mempool::{MempoolEntry, SizeStep};
 
-use super::plan::{self, FeeLimit, Parents, Payment, Request, SendAmount};
+use super::plan::{self, ABSURD_RATE, FeeLimit, Parents, Payment, Request, SendAmount};
 use super::{Result, SyncedState, WalletError};
 use crate::events::HeldBack;
 use crate::ledger::{OwnedCoin, saturating_sum};
@@ -108,6 +108,16 @@ impl Pricing {
             rate => Pricing::flat(rate.unwrap_or_default().max(minimum), RateSource::Estimate { blocks }),
         };
         Ok(Pricing { larger: forecast.larger, ..usual })
+    }
+
+    /// Aims at the next block. One sender can fill that at a rate which the wallet would refuse as a mistake. Then it
+    /// aims at the block after. `choice` gets that number of blocks, and may put the owner's choice in its place.
+    pub fn urgent(choice: impl Fn(u32) -> FeeChoice, limit: FeeLimit, nodes: &mut Nodes) -> Result<Pricing> {
+        let pricing = Pricing::ask(choice(NEXT_BLOCK), nodes)?;
+        if pricing.usual().rate > ABSURD_RATE && limit == FeeLimit::Usual {
+            return Pricing::ask(choice(NEXT_BLOCK + 1), nodes);
+        }
+        Ok(pricing)
     }
 
     /// One rate for any size, and for all ancestors.

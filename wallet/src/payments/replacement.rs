@@ -8,17 +8,16 @@ use super::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmoun
 use super::pricing::{Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above};
 use super::selection::SelectionError;
 use super::unconfirmed::WaitingPayment;
-use super::{LockedState, OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
+use super::{OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
 use crate::keys::Keychain;
 use crate::ledger::{OwnedCoin, spends};
-use crate::orders::{Answer, Order, OrderId};
+use crate::orders::Order;
 use crate::sources::Nodes;
 
 /// An unconfirmed payment that this wallet can replace.
 #[derive(Debug)]
 pub struct Replaceable {
     pub payment: WaitingPayment,
-    pub order: OrderId,
     pub is_cancellation: bool,
     pub to_beat: ToBeat,
     /// The coins that a replacement may add, and the keys for all its coins.
@@ -43,20 +42,16 @@ pub struct PlannedBump {
 }
 
 impl Replaceable {
-    /// Fails if the payment is confirmed or gone, or if its coins are somebody else's. A payment that another copy of
-    /// the wallet has made gets an order, in memory.
-    pub fn find(online: &mut OnlineWallet, synced: &mut LockedState, txid: Txid) -> Result<Replaceable> {
-        let payment = WaitingPayment::find(online, synced, txid)?;
-        let id = synced.import(&payment.transaction, online.wallet.terms_of(&payment.transaction), Answer::Accepted)?;
-        let order = synced.book().order(id)?;
-
+    /// Fails if the payment's coins are somebody else's.
+    pub fn new(online: &mut OnlineWallet, synced: &SyncedState, payment: WaitingPayment) -> Result<Replaceable> {
+        let order = synced.book().order_with(&payment.txid);
         let (spent, spendable) = find_coins(online, synced, &payment, order)?;
         let to_beat = payment.to_beat(&spent, incremental_rate(&mut online.nodes)?);
 
-        let attempt = order.attempt(&txid);
+        let attempt = order.and_then(|order| order.attempt(&payment.txid));
         let is_cancellation = attempt.is_some_and(|attempt| attempt.is_cancellation);
         let max_to = attempt.and_then(|attempt| attempt.max_to);
-        Ok(Replaceable { payment, order: id, is_cancellation, to_beat, spendable, spent, max_to })
+        Ok(Replaceable { payment, is_cancellation, to_beat, spendable, spent, max_to })
     }
 
     /// Plans the same payment with a higher fee. That comes from the change and from other coins. If these are not
@@ -212,7 +207,7 @@ fn find_coins(
     online: &mut OnlineWallet,
     synced: &SyncedState,
     payment: &WaitingPayment,
-    order: &Order,
+    order: Option<&Order>,
 ) -> Result<(Vec<OwnedCoin>, SpendableCoins)> {
     let OnlineWallet { wallet, nodes } = online;
     let snapshot = &synced.snapshot;
@@ -226,7 +221,10 @@ fn find_coins(
         return Ok((spent, SpendableCoins { coins, change_to, ..SpendableCoins::of_wallet(wallet, snapshot)? }));
     };
 
-    let attempts: Vec<Txid> = order.attempts().iter().map(|attempt| attempt.txid).collect();
+    let attempts: Vec<Txid> = match order {
+        Some(order) => order.attempts().iter().map(|attempt| attempt.txid).collect(),
+        None => vec![payment.txid],
+    };
     let mut spendable = SpendableCoins::of_policy(wallet, synced, nodes, &name, &attempts)?;
     let spent = Vec::from_iter(spendable.coins.extract_if(.., |coin| spends(&payment.transaction, coin.outpoint)));
     if spent.len() != inputs.len() {

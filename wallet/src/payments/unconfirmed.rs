@@ -9,9 +9,9 @@ use tally_primitives::units::{Amount, FeeRate};
 use super::lookup::lock_of;
 use super::plan::ToBeat;
 use super::pricing::Pricing;
-use super::{OnlineWallet, Result, SyncedState, WaitingError, Wallet};
+use super::{LockedState, OnlineWallet, Result, SyncedState, WaitingError, Wallet};
 use crate::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum};
-use crate::orders::{Fate, Order, OrderError};
+use crate::orders::{Answer, Fate, Order, OrderError, OrderId};
 use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
 
@@ -56,6 +56,11 @@ impl WaitingPayment {
             (None, _, Some(ended)) => Err(WaitingError::Ended { txid, by: ended.replaced_by }.into()),
             (None, _, None) => Err(WaitingError::Unknown { txid }.into()),
         }
+    }
+
+    /// Its order. A payment that another copy of the wallet has made gets one, in memory.
+    pub fn find_or_add_order(&self, wallet: &Wallet, synced: &mut LockedState) -> Result<OrderId> {
+        synced.import(&self.transaction, wallet.terms_of(&self.transaction), Answer::Accepted)
     }
 
     /// The coins that it spends. Fails if some are not the wallet's.

@@ -8,10 +8,11 @@ use tally_primitives::units::Amount;
 
 use super::{FeeBumpArgs, urgent_pricing};
 use crate::ledger::saturating_sum;
-use crate::orders::Command;
+use crate::orders::{Command, OrderId};
 use crate::payments::pricing::PricedPayment;
 use crate::payments::removal::{Remedy, Removal};
 use crate::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
+use crate::payments::unconfirmed::WaitingPayment;
 use crate::payments::{WaitingError, history};
 use crate::program::commands::Printed;
 use crate::program::commands::paying::{Draft, Session, describe};
@@ -31,7 +32,9 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     let mut session = Session::open(context, consent)?;
 
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
-    let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
+    let payment = WaitingPayment::find(&mut session.online, &session.synced, txid)?;
+    let order = payment.find_or_add_order(&session.online.wallet, &mut session.synced)?;
+    let original = Replaceable::new(&mut session.online, &session.synced, payment)?;
     if args.keep_descendants
         && let Some(descendant) = descendant_to_raise(&mut session, txid)?
     {
@@ -39,7 +42,7 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     }
 
     // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
-    let unsigned = raise_fee(&mut session, original, args)?;
+    let unsigned = raise_fee(&mut session, order, original, args)?;
 
     // 3. Sign, and warn about later payments that spend the original's change and disappear with it. The replacement
     // stays in memory unless the owner agrees, or has passed `--yes`.
@@ -77,7 +80,7 @@ pub struct Bump {
 }
 
 /// Plans the replacement, and writes the summary that the owner agrees to.
-fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> Result<Draft> {
+fn raise_fee(session: &mut Session<'_>, order: OrderId, original: Replaceable, args: &Bump) -> Result<Draft> {
     let Session { context, online, synced, .. } = session;
     let fee = &args.common.paying.fee;
     let txid = original.payment.txid;
@@ -95,7 +98,6 @@ fn raise_fee(session: &mut Session<'_>, original: Replaceable, args: &Bump) -> R
     let mut summary = vec![format!("Replace {txid}"), format!("which pays {} now{parents}", original.to_beat.rate)];
     summary.extend(describe(&payment, (&addresses, &context.readable_names()), &price));
 
-    let order = original.order;
     let command = if original.is_cancellation { Command::Cancel(order) } else { Command::Bump(order) };
     Ok(Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original))
 }

@@ -11,7 +11,7 @@ use crate::orders::{Command, Event, Order, OrderId, Receipt, Status};
 use crate::payments::pricing::PricedPayment;
 use crate::payments::removal::Removal;
 use crate::payments::replacement::Replaceable;
-use crate::payments::unconfirmed::{SpedUpPayment, sped_up_by};
+use crate::payments::unconfirmed::{SpedUpPayment, WaitingPayment, sped_up_by};
 use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet};
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::commands::Printed;
@@ -42,13 +42,16 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
         CancelStep::StopSending(order) => return stop_sending(&mut session, order, typed),
     };
 
-    let original = Replaceable::find(&mut session.online, &mut session.synced, txid)?;
-    let unsigned = pay_back(&mut session, original, &args.paying.fee)?;
+    let payment = WaitingPayment::find(&mut session.online, &session.synced, txid)?;
+    let order = payment.find_or_add_order(&session.online.wallet, &mut session.synced)?;
+    let original = Replaceable::new(&mut session.online, &session.synced, payment)?;
+
+    let unsigned = pay_back(&mut session, order, original, &args.paying.fee)?;
     Ok(session.sign_and_send(unsigned)?.print(context))
 }
 
 enum CancelStep {
-    /// [`Replaceable::find`] says why, if this transaction cannot be replaced.
+    /// [`WaitingPayment::find`] or [`Replaceable::new`] says why, if this transaction cannot be replaced.
     Replace(Txid),
     /// The node already has a cancellation.
     Report(Box<Receipt>),
@@ -88,7 +91,7 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
 }
 
 /// Plans the cancellation, and writes the summary that the owner agrees to.
-fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) -> Result<Draft> {
+fn pay_back(session: &mut Session<'_>, order: OrderId, original: Replaceable, fee: &FeeOptions) -> Result<Draft> {
     let is_speed_up = warn_of_sped_up(session, original.payment.txid)?;
     let question = if is_speed_up { "Replace only this transfer?" } else { "Cancel the payment?" };
 
@@ -106,7 +109,7 @@ fn pay_back(session: &mut Session<'_>, original: Replaceable, fee: &FeeOptions) 
     ];
     summary.extend(added_coins(&payment, |coin| spends(&original.payment.transaction, coin)));
 
-    let draft = Draft::new(Command::Cancel(original.order), payment, summary.join("\n"), question);
+    let draft = Draft::new(Command::Cancel(order), payment, summary.join("\n"), question);
     Ok(draft.replacing(original))
 }
 

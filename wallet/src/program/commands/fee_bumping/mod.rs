@@ -14,8 +14,8 @@ use clap::Args;
 use tally_primitives::transaction::OutPoint;
 
 use crate::payments::WalletError;
-use crate::payments::plan::{ABSURD_RATE, FeeLimit, Payment};
-use crate::payments::pricing::{NEXT_BLOCK, Pricing};
+use crate::payments::plan::Payment;
+use crate::payments::pricing::Pricing;
 use crate::program::ids::TypedTxid;
 use crate::program::options::{FeeOptions, Paying, pasted};
 use crate::sources::Nodes;
@@ -29,14 +29,8 @@ pub struct FeeBumpArgs {
     pub paying: Paying,
 }
 
-/// Aims at the next block by default. One sender can fill that at a rate which the wallet would refuse as a mistake.
-/// Then it aims at the block after.
 fn urgent_pricing(fee: &FeeOptions, nodes: &mut Nodes) -> Result<Pricing, WalletError> {
-    let pricing = Pricing::ask(fee.choice(NEXT_BLOCK), nodes)?;
-    if pricing.usual().rate > ABSURD_RATE && fee.limit() == FeeLimit::Usual {
-        return Pricing::ask(fee.choice(NEXT_BLOCK + 1), nodes);
-    }
-    Ok(pricing)
+    Pricing::urgent(|blocks| fee.choice(blocks), fee.limit(), nodes)
 }
 
 /// The lines of a summary about the coins that a transaction spends only because of its fee.
