@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 
+use super::replacement::bump_lacks_funds;
 use super::unconfirmed::best_free_coin;
 use super::{OnlineWallet, Result, SyncedState, Wallet};
 use crate::ledger::saturating_sum;
@@ -178,7 +179,11 @@ impl Search<'_> {
 /// A way to pay more for a transaction that removes no payment. The fee of a descendant counts for its ancestors too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remedy {
-    Bump(Txid),
+    /// `from_payment` says that only a recipient's amount can pay the higher fee.
+    Bump {
+        txid: Txid,
+        from_payment: bool,
+    },
     SpeedUp(Txid),
 }
 
@@ -214,7 +219,9 @@ impl Remedy {
             if can_replace(&online.wallet, synced, txid) {
                 let by_bump = if txid == slow { removal } else { &Removal::by_bump(online, synced, txid)? };
                 if by_bump.payments().is_empty() {
-                    return Ok(Some(Remedy::Bump(txid)));
+                    // `bump` itself explains any other obstacle.
+                    let from_payment = bump_lacks_funds(online, synced, txid).unwrap_or(false);
+                    return Ok(Some(Remedy::Bump { txid, from_payment }));
                 }
             }
             if has_free_output(&online.wallet, synced, txid, descendants) {

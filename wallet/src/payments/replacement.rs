@@ -5,7 +5,9 @@ use tally_primitives::hash::{LockHash, Txid};
 
 use super::lookup::lock_of;
 use super::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmount, ToBeat, plan_replacement};
-use super::pricing::{Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above};
+use super::pricing::{
+    FeeChoice, Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above,
+};
 use super::selection::SelectionError;
 use super::unconfirmed::WaitingPayment;
 use super::{OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
@@ -200,6 +202,17 @@ impl Replaceable {
         let outputs = self.payment.transaction.outputs.iter().filter(|output| Some(output.lock) != change);
         outputs.map(|output| Recipient { to: output.lock, amount: SendAmount::Exactly(output.value) }).collect()
     }
+}
+
+/// Whether the change and the other coins are too little for a `bump` without options.
+pub(super) fn bump_lacks_funds(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Result<bool> {
+    let payment = WaitingPayment::find(online, synced, txid)?;
+    let original = Replaceable::new(online, synced, payment)?;
+
+    let options = BumpOptions { limit: FeeLimit::Usual, from_payment: false };
+    let pricing = Pricing::urgent(FeeChoice::WithinBlocks, options.limit, &mut online.nodes)?;
+    let planned = original.plan_bump(online, pricing, options);
+    Ok(matches!(planned, Err(WalletError::Waiting(WaitingError::NotEnough(_)))))
 }
 
 /// The coins that the payment spends, and others that it could add. Fails if they are somebody else's.

@@ -16,9 +16,12 @@ pub(super) enum AdvisedCommand {
     RetryAnyway(OrderRef),
     RetryAndWait(OrderRef),
     Abandon(OrderRef),
-    Bump(ShownTxid),
-    /// The owner must fill in the fee rate.
-    BumpWithRate(ShownTxid),
+    /// With `needs_rate`, the owner must fill in the fee rate.
+    Bump {
+        txid: ShownTxid,
+        needs_rate: bool,
+        from_payment: bool,
+    },
     SpeedUp(ShownTxid),
     Cancel(ShownTxid),
     Transaction(ShownTxid),
@@ -39,11 +42,23 @@ impl AdvisedCommand {
             AdvisedCommand::RetryAnyway(order) => format!("{wallet} retry {order} --anyway"),
             AdvisedCommand::RetryAndWait(order) => format!("{wallet} retry {order} --wait"),
             AdvisedCommand::Abandon(order) => format!("{wallet} abandon {order}"),
-            AdvisedCommand::Bump(txid) => format!("{wallet} bump {txid}"),
-            AdvisedCommand::BumpWithRate(txid) => format!("{wallet} bump {txid} --fee-rate RATE"),
+            AdvisedCommand::Bump { txid, needs_rate, from_payment } => {
+                let rate = if needs_rate { " --fee-rate RATE" } else { "" };
+                let source = if from_payment { " --from-payment" } else { "" };
+                format!("{wallet} bump {txid}{rate}{source}")
+            }
             AdvisedCommand::SpeedUp(txid) => format!("{wallet} speed-up {txid}"),
             AdvisedCommand::Cancel(txid) => format!("{wallet} cancel {txid}"),
             AdvisedCommand::Transaction(txid) => format!("{wallet} transaction {txid}"),
+        }
+    }
+
+    /// The line as a part of a sentence, with what the owner must know before pasting it.
+    pub fn quoted(self, wallet: &str) -> String {
+        let line = self.line(wallet);
+        match self {
+            AdvisedCommand::Bump { from_payment: true, .. } => format!("`{line}` (the recipient gets less)"),
+            _ => format!("`{line}`"),
         }
     }
 }

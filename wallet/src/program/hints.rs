@@ -100,7 +100,9 @@ impl ProgramError {
             }
             ProgramError::NoFreeOutput { instead: Some(remedy), .. } => {
                 let command = match *remedy {
-                    Remedy::Bump(txid) => AdvisedCommand::Bump(ShownTxid::Whole(txid)),
+                    Remedy::Bump { txid, from_payment } => {
+                        AdvisedCommand::Bump { txid: ShownTxid::Whole(txid), needs_rate: false, from_payment }
+                    }
                     Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Whole(txid)),
                 };
                 format!("to pay more, run {}", quoted(command))
@@ -151,7 +153,7 @@ impl ProgramError {
 }
 
 fn quoted(command: AdvisedCommand) -> String {
-    format!("`{}`", command.line("wallet"))
+    command.quoted("wallet")
 }
 
 fn hint_for(error: &WalletError) -> Option<Hint> {

@@ -79,8 +79,8 @@ pub(super) fn find_outbid(node: &Client, txid: Txid) -> Result<Option<Outbid>, C
     Ok(Outbid::in_queue(&queue, txid, &node.mempool_entry(&txid)?))
 }
 
-pub(super) fn how_to_pay_more(remedy: &str) -> String {
-    format!("To pay more: `{remedy}`")
+pub(super) fn how_to_pay_more(context: &Context, remedy: AdvisedCommand) -> String {
+    format!("To pay more: {}", remedy.quoted(&context.command()))
 }
 
 /// The command that pays more for a transaction, and removes no payment. `None` also if the node does not answer.
@@ -91,8 +91,9 @@ pub(super) fn find_remedy(online: &mut OnlineWallet, synced: &SyncedState, txid:
 
 fn command_for(remedy: Remedy, has_estimate: bool) -> AdvisedCommand {
     match remedy {
-        Remedy::Bump(txid) if has_estimate => AdvisedCommand::Bump(ShownTxid::Short(txid)),
-        Remedy::Bump(txid) => AdvisedCommand::BumpWithRate(ShownTxid::Short(txid)),
+        Remedy::Bump { txid, from_payment } => {
+            AdvisedCommand::Bump { txid: ShownTxid::Short(txid), needs_rate: !has_estimate, from_payment }
+        }
         Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Short(txid)),
     }
 }

@@ -6,7 +6,7 @@ use tally_primitives::units::Amount;
 
 use super::channel::Channel;
 use super::crowd::Crowd;
-use super::support::{Network, Person};
+use super::support::{Network, Person, TALLY};
 use super::swap::Swap;
 
 /// The estimate against a queue at 40 notches a byte, per 1,000 bytes.
@@ -70,8 +70,8 @@ pub fn pay(person: &Person, arguments: &[&str]) -> String {
 }
 
 pub fn follow_advice(person: &Person, shown: &str) -> String {
-    let advice = Vec::from_iter(shown.split('`').nth(1).unwrap().split(' '));
-    pay(person, &advice[advice.len() - 2..])
+    let words = shown.split('`').nth(1).unwrap().split(' ');
+    pay(person, &Vec::from_iter(words.skip_while(|word| !["bump", "speed-up"].contains(word))))
 }
 
 /// Miners count exactly this rate, apart from rounding, and the next block confirms the transaction.
@@ -287,6 +287,52 @@ fn advice_for_a_parent_keeps_later_payments() {
     follow_advice(&rush.alice, advice);
     rush.network.mine(1);
     assert_eq!(rush.bob.json(&["balance"])["confirmed"], 600_000_000);
+}
+
+#[test]
+fn advice_says_when_the_recipient_pays_the_fee() {
+    // The second payment leaves change that is too small for the higher fee.
+    for amount in ["max", "0.99997"] {
+        let rush = Rush::after(|rush, _| {
+            rush.send("1", &[]);
+            rush.network.mine(1);
+        });
+        let carol = rush.network.wallet("carol");
+        let slow = pay(&rush.bob, &["send", &carol.address(), amount, "--fee-rate", "1"]);
+
+        let shown = rush.bob.text(&["transaction", &slow]);
+        assert_confirms_at(&rush.network, &follow_advice(&rush.bob, &shown), ESTIMATE);
+        assert_eq!(carol.confirmed(), TALLY - 220 * ESTIMATE / 1000);
+        assert!(shown.contains("--from-payment` (the recipient gets less)"), "{shown}");
+    }
+}
+
+#[test]
+fn a_copy_gets_advice_for_a_max_payment() {
+    let rush = Rush::begin();
+    let slow = rush.send("max", &["--fee-rate", "1"]);
+    let (copy, _) = rush.network.restore("copy", &rush.alice);
+
+    let refusal = copy.error(1, &["speed-up", &slow, "--yes"]);
+    assert_confirms_at(&rush.network, &follow_advice(&copy, &refusal), ESTIMATE);
+    assert!(refusal.contains("(the recipient gets less)"), "{refusal}");
+}
+
+#[test]
+fn advice_prefers_another_coin_to_the_amount() {
+    let rush = Rush::after(|rush, _| {
+        rush.send("1", &[]);
+        rush.send("1", &[]);
+        rush.network.mine(1);
+    });
+    let carol = rush.network.wallet("carol");
+    let coin = &rush.bob.json(&["coins"])[0];
+    let coin = format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"]);
+    let slow = pay(&rush.bob, &["send", &carol.address(), "max", "--coins", &coin, "--fee-rate", "1"]);
+
+    follow_advice(&rush.bob, &rush.bob.text(&["transaction", &slow]));
+    rush.network.mine(1);
+    assert_eq!(carol.confirmed(), TALLY - 220);
 }
 
 #[test]

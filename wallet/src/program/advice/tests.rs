@@ -29,9 +29,10 @@ fn meaning(command: Command) -> AdvisedCommand {
             _ => panic!("no advice has these options: {args:?}"),
         },
         Command::Abandon(args) => AdvisedCommand::Abandon(args.order),
-        Command::Bump(args) => match args.common.paying.fee.fee_rate {
-            None => AdvisedCommand::Bump(shown(args.common.payment)),
-            Some(_) => AdvisedCommand::BumpWithRate(shown(args.common.payment)),
+        Command::Bump(args) => AdvisedCommand::Bump {
+            txid: shown(args.common.payment),
+            needs_rate: args.common.paying.fee.fee_rate.is_some(),
+            from_payment: args.from_payment,
         },
         Command::SpeedUp(args) => AdvisedCommand::SpeedUp(shown(args.payment)),
         Command::Cancel(args) => AdvisedCommand::Cancel(shown(args.payment)),
@@ -61,10 +62,14 @@ fn the_parser_understands_advice_about_orders() {
 
 #[test]
 fn the_parser_understands_advice_about_transactions() {
-    use AdvisedCommand::{Bump, BumpWithRate, Cancel, SpeedUp, Transaction};
+    use AdvisedCommand::{Bump, Cancel, SpeedUp, Transaction};
 
-    for advice in [Bump, BumpWithRate, SpeedUp, Cancel, Transaction] {
-        assert_is_understood(advice(ShownTxid::Whole(TXID)));
-        assert_is_understood(advice(ShownTxid::Short(TXID)));
+    for txid in [ShownTxid::Whole(TXID), ShownTxid::Short(TXID)] {
+        for advice in [SpeedUp, Cancel, Transaction] {
+            assert_is_understood(advice(txid));
+        }
+        for (needs_rate, from_payment) in [(false, false), (false, true), (true, false), (true, true)] {
+            assert_is_understood(Bump { txid, needs_rate, from_payment });
+        }
     }
 }

@@ -122,7 +122,7 @@ fn follow(
                 None => advice.check(txid, || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
             };
             if has_explained && let Some(remedy) = find_remedy(online, synced, txid) {
-                context.notices.say(how_to_pay_more(&remedy.line(&context.command())));
+                context.notices.say(how_to_pay_more(context, remedy));
             }
         }
         Ok(progress)

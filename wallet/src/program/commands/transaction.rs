@@ -168,7 +168,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         outputs,
     };
     let remedy = shown.outbid.and_then(|_| find_remedy(&mut OnlineWallet { wallet, nodes }, &synced, txid));
-    Ok(Printed::new(context, &shown, shown.text(remedy.map(|remedy| remedy.line(&context.command())))))
+    Ok(Printed::new(context, &shown, shown.text(remedy.map(|remedy| how_to_pay_more(context, remedy)))))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -288,11 +288,11 @@ impl Memo {
 }
 
 impl ShownTransaction {
-    fn text(&self, remedy: Option<String>) -> String {
+    fn text(&self, advice: Option<String>) -> String {
         let mut lines = vec![self.headline(), self.standing()];
         if let Some(outbid) = self.outbid {
             lines.push(outbid.to_string());
-            lines.extend(remedy.map(|remedy| commands_in(&how_to_pay_more(&remedy)).into_owned()));
+            lines.extend(advice.map(|advice| commands_in(&advice).into_owned()));
         }
         lines.extend(self.label.iter().map(|label| format!("Label: {label}")));
         lines.extend(self.status.map(|status| format!("Its order: {status}")));

@@ -16,5 +16,7 @@ fn light_mode_advises_a_fee_rate_once() {
     assert!(said_at(12).is_empty());
     assert!(said_at(13)[0].starts_with("Waiting: 3 blocks have left it out"));
     assert!(said_at(14).is_empty());
-    assert_eq!(command_for(Remedy::Bump(txid), false).line("wallet"), "wallet bump 01010101 --fee-rate RATE");
+
+    let remedy = Remedy::Bump { txid, from_payment: false };
+    assert_eq!(command_for(remedy, false).line("wallet"), "wallet bump 01010101 --fee-rate RATE");
 }

@@ -117,7 +117,7 @@ fn descendant_to_raise(session: &mut Session<'_>, txid: Txid) -> Result<Option<T
     let Some(last) = removal.transactions.first() else { return Ok(None) };
 
     Ok(Some(match Remedy::avoiding(online, synced, txid, &removal)? {
-        Some(Remedy::Bump(own)) if own != txid => own,
+        Some(Remedy::Bump { txid: own, .. }) if own != txid => own,
         _ => last.txid,
     }))
 }
