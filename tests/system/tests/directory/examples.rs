@@ -1,8 +1,12 @@
 //! The examples of `tally -h` work in their order, in a clone and outside of one.
 
 use std::fs;
+use std::time::Duration;
 
 use super::shell::Shell;
+
+/// The attack is a race of random length. About one in a hundred takes a minute, even on an idle machine.
+const LIMIT: Duration = Duration::from_secs(600);
 
 fn follow_examples(shell: &Shell) {
     let help = shell.must("-h").stdout;
@@ -14,7 +18,7 @@ fn follow_examples(shell: &Shell) {
     up.wait_for_text("Watch and control");
     shell.must(&format!("{payment} --yes"));
     for example in others {
-        shell.must(example);
+        shell.start(example).finish_within(LIMIT).expect(0, "");
     }
 
     shell.must("testnet down");

@@ -147,13 +147,18 @@ impl Job {
         eventually(part, || self.text().contains(part) || self.child.try_wait().unwrap().is_some());
     }
 
-    pub fn finish(mut self) -> Finished {
-        let status = tally_launch::until(LIMIT, Duration::from_millis(2), || self.child.try_wait().unwrap());
+    pub fn finish(self) -> Finished {
+        self.finish_within(LIMIT)
+    }
+
+    pub fn finish_within(mut self, limit: Duration) -> Finished {
+        let status = tally_launch::until(limit, Duration::from_millis(2), || self.child.try_wait().unwrap());
         let text = self.text();
         println!("{text:.600}");
         assert!(!text.contains("panicked"), "{text}");
 
-        Finished { code: status.expect("the command hangs").code(), stdout: content(&self.stdout), text }
+        let Some(status) = status else { panic!("the command hangs: {text}") };
+        Finished { code: status.code(), stdout: content(&self.stdout), text }
     }
 
     fn text(&self) -> String {
