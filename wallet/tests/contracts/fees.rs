@@ -6,6 +6,7 @@ use tally_primitives::units::Amount;
 
 use super::channel::Channel;
 use super::crowd::Crowd;
+use super::replacing::smallest_coin;
 use super::support::{Network, Person, TALLY};
 use super::swap::Swap;
 
@@ -326,8 +327,7 @@ fn advice_prefers_another_coin_to_the_amount() {
         rush.network.mine(1);
     });
     let carol = rush.network.wallet("carol");
-    let coin = &rush.bob.json(&["coins"])[0];
-    let coin = format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"]);
+    let coin = smallest_coin(&rush.bob);
     let slow = pay(&rush.bob, &["send", &carol.address(), "max", "--coins", &coin, "--fee-rate", "1"]);
 
     follow_advice(&rush.bob, &rush.bob.text(&["transaction", &slow]));

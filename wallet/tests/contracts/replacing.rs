@@ -28,7 +28,7 @@ fn watcher_of(network: &Network, owner: &Person) -> Person {
     network.wallet_with("watcher", &["--watch", owner.json(&["xpub"])["xpub"].as_str().unwrap()])
 }
 
-fn smallest_coin(person: &Person) -> String {
+pub fn smallest_coin(person: &Person) -> String {
     let coins = person.json(&["coins"]);
     let coin = coins.as_array().unwrap().iter().min_by_key(|coin| coin["value"].as_u64()).unwrap();
     format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"])
