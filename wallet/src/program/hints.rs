@@ -66,6 +66,7 @@ impl ProgramError {
                 "`wallet orders` lists the orders".to_owned()
             }
             error if error.exceeds_fee_limit() => "try again when fees are lower".to_owned(),
+            error if error.lacks_funds() => "`wallet balance` shows what is spendable".to_owned(),
             _ => return None,
         })
     }
@@ -158,7 +159,7 @@ fn quoted(command: AdvisedCommand) -> String {
 
 fn hint_for(error: &WalletError) -> Option<Hint> {
     if let Some(error) = error.selection() {
-        return Some(Hint::new(for_selection(error)));
+        return Some(for_selection(error));
     }
 
     let text = match error {
@@ -281,18 +282,21 @@ fn for_order(error: &OrderError) -> Hint {
     }
 }
 
-fn for_selection(error: &SelectionError) -> &'static str {
-    match error {
+fn for_selection(error: &SelectionError) -> Hint {
+    let text = match error {
         SelectionError::NotEnough { frozen, .. } if *frozen > Amount::ZERO => {
             "`wallet coins` shows the frozen coins, `wallet coins unfreeze TXID:INDEX` lets one be spent"
         }
         SelectionError::NotEnough { .. } => {
-            "`wallet balance` shows what is spendable; `send ADDRESS max` sends all of it"
+            // After `bump` or `retry`, a `send` would be a second payment.
+            let text = "`wallet balance` shows what is spendable; `send ADDRESS max` sends all of it";
+            return Hint::new(text).needing(&["max"]);
         }
         SelectionError::TooLarge { .. } => {
             "merge the small coins first with `wallet coins merge`, or send a smaller amount"
         }
-    }
+    };
+    Hint::new(text)
 }
 
 fn for_file(error: &FileError) -> Option<Hint> {

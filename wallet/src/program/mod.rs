@@ -155,7 +155,7 @@ fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
     ExitCode::from(error.exit_code() as u8)
 }
 
-/// Whether the command of this command line has the option `--NAME`.
+/// Whether the command of this command line has the option `--NAME`, or an argument such as `AMOUNT|NAME`.
 fn takes_option(words: &[OsString], name: &str) -> bool {
     let mut command = &Arguments::command();
     let Ok(matches) = arguments::matches(command, words) else { return true };
@@ -169,7 +169,10 @@ fn takes_option(words: &[OsString], name: &str) -> bool {
         command = subcommand;
         matches = inner;
     }
-    options.iter().any(|option| option.get_long() == Some(name))
+
+    let mut value_names = options.iter().filter_map(|option| option.get_value_names()).flatten();
+    let is_value = value_names.any(|value_name| value_name.ends_with(&format!("|{name}")));
+    is_value || options.iter().any(|option| option.get_long() == Some(name))
 }
 
 fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {

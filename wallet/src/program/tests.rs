@@ -44,22 +44,40 @@ fn a_drive_without_locks_has_a_hint() {
     assert!(ProgramError::from(error).hint().unwrap().contains("keep the wallet on another one"));
 }
 
+fn hint(error: &ProgramError, line: &str) -> String {
+    let words: Vec<_> = line.split(' ').map(Into::into).collect();
+    error.hint_for_command(|name| takes_option(&words, name)).unwrap()
+}
+
+fn lack_of_funds() -> WalletError {
+    let [needed, available, too_small, frozen] = [2, 1, 0, 0].map(Amount::from_notches);
+    PaymentError::from(SelectionError::NotEnough { needed, available, too_small, frozen }).into()
+}
+
 #[test]
 fn missing_funds_hint_at_frozen_coins() {
-    let [needed, available, too_small, frozen] = [2, 1, 0, 0].map(Amount::from_notches);
-    let error = SelectionError::NotEnough { needed, available, too_small, frozen };
-    let error = WalletError::from(PaymentError::from(error));
-    let hint = |error: WalletError| ProgramError::from(error).hint().unwrap();
-    assert!(hint(error.with_frozen(Amount::ONE_TALLY)).contains("wallet coins unfreeze"));
+    let error = lack_of_funds().with_frozen(Amount::ONE_TALLY).into();
+
+    for line in ["wallet send bob 1", "wallet bump 3fa9c0de"] {
+        assert!(hint(&error, line).contains("wallet coins unfreeze"), "{line}");
+    }
+}
+
+#[test]
+fn only_a_new_payment_is_advised_to_send_max() {
+    let error = lack_of_funds().into();
+
+    for line in ["wallet send bob 1", "wallet partial create bob 1"] {
+        assert!(hint(&error, line).contains("max`"), "{line}");
+    }
+    for command in ["bump 3fa9c0de", "cancel 3fa9c0de", "speed-up 3fa9c0de", "retry 1", "swap next state"] {
+        let line = format!("wallet {command}");
+        assert_eq!(hint(&error, &line), "`wallet balance` shows what is spendable", "{line}");
+    }
 }
 
 #[test]
 fn hints_name_only_options_of_their_command() {
-    let hint = |error: &ProgramError, line: &str| {
-        let words: Vec<_> = line.split(' ').map(Into::into).collect();
-        error.hint_for_command(|name| takes_option(&words, name)).unwrap()
-    };
-
     let paid = OrderError::PaidOtherwise { txid: Txid::ZERO }.into();
     assert!(hint(&paid, "wallet send bob 1").ends_with("--purpose, or with --again"));
     assert!(hint(&paid, "wallet retry 1").ends_with("with a new order"));
