@@ -287,7 +287,8 @@ const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
 
 /// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
 const WALLET_PROGRAM: &str = "wallet/src/program/";
-const WALLET_PROGRAM_WORDS: [&str; 6] = ["crate::program", "clap", "clap_complete", "rpassword", "qrcode", "stdin"];
+const WALLET_PROGRAM_WORDS: [&str; 7] =
+    ["crate::program", "clap", "clap_complete", "TypedSecret", "unbuffered_input", "qrcode", "stdin"];
 
 /// Only the wallet's program prints. The library reports events, so none of its modules may have these words.
 const WALLET_PRINTING_WORDS: [&str; 8] = [

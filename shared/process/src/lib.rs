@@ -12,6 +12,7 @@
 //! | [`shell`] | quotes words of commands that people copy |
 //! | [`home`] | `~` in paths, and the usual directory of a local testnet |
 //! | [`system`] | what Unix and Windows do differently |
+//! | `secrets` | asks for passwords (feature `secrets`) |
 //! | [`files`] | replaces files in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
@@ -47,6 +48,9 @@ pub mod lookup;
 pub mod node_settings;
 #[cfg(feature = "proxy")]
 pub mod proxy;
+#[cfg(feature = "secrets")]
+#[doc(hidden)]
+pub mod secrets;
 pub mod server;
 pub mod shell;
 #[cfg(feature = "signals")]

@@ -15,6 +15,8 @@ use self::unix as this;
 #[cfg(windows)]
 use self::windows as this;
 
+#[cfg(feature = "secrets")]
+pub(crate) use this::keyboard;
 pub use this::{
     CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, NEEDS_REUSE_ADDRESS, OPENER, OpenOptionsExt, OtherUser,
     UNREADABLE, be_less_urgent, bytes_on_disk, can_sync_directory, can_write, close_new_files, close_to_others,

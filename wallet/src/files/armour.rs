@@ -102,6 +102,8 @@ fn bytes_of(kind: Kind, text: &str) -> Result<Vec<u8>, ArmourError> {
 
 /// The text without the changes of mail programs: they quote lines with `>`, add invisible characters, and turn hyphens into dashes.
 fn plain(text: &str) -> String {
+    // The line breaks in the output of `--json`.
+    let text = text.replace("\\n", "\n");
     let visible = text.chars().filter(|sign| !is_invisible(*sign));
     visible.map(|sign| if sign == '>' { ' ' } else { plain_hyphen(sign) }).collect()
 }

@@ -30,7 +30,7 @@ use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
 use crate::events::EventSink;
 use crate::files::replace::{folder_of, is_same_file, read_text, write_atomically};
-use crate::files::wallet_file::{Closed, FileError, Mark};
+use crate::files::wallet_file::{Closed, FileError, Mark, WalletFile};
 use crate::files::{address_list, network};
 use crate::keys::Addresses;
 use crate::payments::{OnlineWallet, OrderHandling, SyncOptions, Wallet};
@@ -254,20 +254,34 @@ impl Context {
         let closed = Closed::read(&self.wallet)?;
         let params = self.params(Some(closed.mark()))?;
         network::check_mark(closed.mark(), &params)?;
-        let passphrase = if closed.is_encrypted() { Some(self.passphrase.existing(&self.wallet)?) } else { None };
-        let opened = closed.open(passphrase.as_ref());
-        if let Err(FileError::WrongPassphrase { .. }) = opened {
-            self.passphrase.forget(&self.wallet);
-        }
 
-        let wallet = Wallet::without_cache(opened?, params, self.events())?;
+        let is_encrypted = closed.is_encrypted();
+        let wallet = Wallet::without_cache(self.decrypt(closed)?, params, self.events())?;
         // The list would reveal what a passphrase hides.
-        if passphrase.is_none() && self.is_of_testnet_person() {
+        if !is_encrypted && self.is_of_testnet_person() {
             let addresses = Addresses::new(&wallet.account, wallet.params.address_prefix.clone());
             // Without the list, views only show fewer names.
             let _ = address_list::update(&self.wallet, addresses, wallet.file.state().rows);
         }
         Ok(wallet)
+    }
+
+    /// Opens the wallet file alone, for its keys and labels. The network of a backup may no longer exist.
+    pub fn open_file(&self) -> Result<WalletFile, ProgramError> {
+        let closed = Closed::read(&self.wallet)?;
+        if self.network.is_some() {
+            network::check_mark(closed.mark(), &self.params(None)?)?;
+        }
+        self.decrypt(closed)
+    }
+
+    fn decrypt(&self, closed: Closed) -> Result<WalletFile, ProgramError> {
+        let passphrase = if closed.is_encrypted() { Some(self.passphrase.existing(&self.wallet)?) } else { None };
+        let opened = closed.open(passphrase.as_ref());
+        if let Err(FileError::WrongPassphrase { .. }) = opened {
+            self.passphrase.forget(&self.wallet);
+        }
+        Ok(opened?)
     }
 
     fn is_of_testnet_person(&self) -> bool {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use tally_primitives::text::{self, BYTE_ORDER_MARK};
+use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 
 use super::Notices;
@@ -43,7 +44,7 @@ const MAX_SECRET_BYTES: u64 = 1 << 20;
 /// The text of a file with at most `max_bytes`; `-` is standard input.
 pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, UnreadableFile> {
     let bytes = match path == Path::new("-") {
-        true => read_limited(io::stdin().lock(), max_bytes),
+        true => unbuffered_input().and_then(|input| read_limited(input, max_bytes)),
         false => File::open(path).and_then(|file| read_limited(file, max_bytes)),
     };
     decode(path, bytes)

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `notices` | writes warnings and progress to standard error |
 //! | `table`, `flow`, [`formats`] | tables; the drawing of a transaction; text files and QR codes |
+//! | `saved_output` | finds a phrase, a transaction or a policy in what a command has printed |
 //! | [`prompt`] | asks questions |
 //! | `advice` | every advised command that names an order or a txid |
 //! | `event_printer` | the words for the library's events, such as a payment that has left the mempool |
@@ -36,6 +37,7 @@ mod outbid;
 mod person;
 pub mod prompt;
 mod recipients;
+mod saved_output;
 pub mod show;
 mod spreadsheet;
 mod table;

@@ -3,12 +3,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::env;
-use std::io::{self, BufRead, IsTerminal};
+use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
 use tally_process::lines::{self, draw};
+use tally_process::secrets::{NotUtf8, TypedSecret, unbuffered_input};
 use tally_process::system::is_input_waiting;
 use zeroize::Zeroizing;
 
@@ -34,8 +35,10 @@ pub enum PromptError {
     NoTerminal { what: &'static str, instead: &'static str },
     #[error("the two answers differ every time")]
     Different,
-    #[error("an empty passphrase protects nothing; to leave the file unencrypted, use --no-passphrase")]
-    Empty,
+    #[error("an empty passphrase protects nothing; to leave the file unencrypted, use {option}")]
+    Empty { option: &'static str },
+    #[error(transparent)]
+    NotUtf8(#[from] NotUtf8),
     #[error("the terminal cut the answer after {LINE_BYTES} bytes: shorten it, or give it in a file")]
     Cut,
     #[error("cannot read the answer: {0}")]
@@ -75,6 +78,14 @@ impl PassphraseSource {
             return Ok(Passphrase::new(typed.clone()));
         }
         let typed = ask_secret(&format!("Passphrase of {}: ", wallet.display()), instead)?;
+        if !typed.is_utf8() {
+            self.notices.warning(
+                "this terminal does not send UTF-8, so the passphrase loses letters. It opens only a wallet that was \
+                 encrypted on such a terminal: give that a new one with `wallet passphrase`",
+            );
+        }
+
+        let typed = typed.into_existing();
         self.typed.borrow_mut().insert(wallet.to_owned(), typed.clone());
         Ok(Passphrase::new(typed))
     }
@@ -87,7 +98,7 @@ impl PassphraseSource {
     /// A passphrase for a new wallet. If it is typed, then twice.
     pub fn new_one(&self) -> Result<Passphrase, ProgramError> {
         let instead = "give --passphrase-file FILE, set TALLY_PASSPHRASE, or choose --no-passphrase";
-        choose(self.without_asking()?, "A passphrase for the new wallet", instead)
+        choose(self.without_asking()?, "A passphrase for the new wallet", instead, "--no-passphrase")
     }
 
     /// The passphrase, if no question is needed.
@@ -95,41 +106,62 @@ impl PassphraseSource {
         if let Some(path) = &self.file {
             return Ok(Some(Passphrase::new(first_line(path, &self.notices)?)));
         }
-        Ok(variable(PASSPHRASE_VARIABLE).map(Passphrase::new))
+        Ok(variable(PASSPHRASE_VARIABLE, &self.notices).map(Passphrase::new))
     }
 }
 
 /// An empty variable counts as unset.
-fn variable(name: &str) -> Option<Zeroizing<String>> {
-    env::var(name).ok().filter(|text| !text.is_empty()).map(Zeroizing::new)
+fn variable(name: &str, notices: &Notices) -> Option<Zeroizing<String>> {
+    let value = env::var(name);
+    if let Err(env::VarError::NotUnicode(_)) = value {
+        notices.warning(format_args!("{name} is ignored, because it is not UTF-8"));
+    }
+    value.ok().filter(|text| !text.is_empty()).map(Zeroizing::new)
 }
 
 /// A new passphrase for an existing wallet: from `file`, the environment or the terminal.
 pub fn next_passphrase(file: Option<&Path>, notices: &Notices) -> Result<Passphrase, ProgramError> {
     let known = match file {
         Some(path) => Some(first_line(path, notices)?),
-        None => variable(NEW_PASSPHRASE_VARIABLE),
+        None => variable(NEW_PASSPHRASE_VARIABLE, notices),
     };
     let instead = "give --new-passphrase-file FILE, or set TALLY_NEW_PASSPHRASE";
-    choose(known.map(Passphrase::new), "The new passphrase", instead)
+    choose(known.map(Passphrase::new), "The new passphrase", instead, "--remove")
 }
 
-fn choose(known: Option<Passphrase>, what: &str, instead: &'static str) -> Result<Passphrase, ProgramError> {
+fn choose(
+    known: Option<Passphrase>,
+    what: &str,
+    instead: &'static str,
+    option_for_none: &'static str,
+) -> Result<Passphrase, ProgramError> {
     let passphrase = match known {
         Some(passphrase) => passphrase,
-        None => Passphrase::new(ask_secret_twice(what, instead)?),
+        None => Passphrase::new(ask_secret_twice(what, instead, SecretAge::New)?),
     };
     if passphrase.is_empty() {
-        return Err(PromptError::Empty.into());
+        return Err(PromptError::Empty { option: option_for_none }.into());
     }
     Ok(passphrase)
 }
 
+/// Only a secret that exists already may lose letters on a terminal without UTF-8.
+#[derive(Clone, Copy, Debug)]
+pub enum SecretAge {
+    New,
+    Existing,
+}
+
 /// Asks twice for a secret that cannot be checked, and again if the answers differ. An empty answer is accepted at once.
-pub fn ask_secret_twice(what: &str, instead: &'static str) -> Result<Zeroizing<String>, PromptError> {
+pub fn ask_secret_twice(what: &str, instead: &'static str, age: SecretAge) -> Result<Zeroizing<String>, PromptError> {
     for attempt in 1..=ATTEMPTS {
         let first = ask_secret(&format!("{what}: "), instead)?;
-        if first.is_empty() || *ask_secret("Again: ", instead)? == *first {
+        let first = match age {
+            SecretAge::New => first.into_new()?,
+            SecretAge::Existing => first.into_existing(),
+        };
+
+        if first.is_empty() || ask_secret("Again: ", instead)?.into_existing() == first {
             return Ok(first);
         }
         // Ask at least once more before giving up: somebody who continues to type the secret into the shell leaves it in the shell's history.
@@ -140,11 +172,11 @@ pub fn ask_secret_twice(what: &str, instead: &'static str) -> Result<Zeroizing<S
     Err(PromptError::Different)
 }
 
-fn ask_secret(question: &str, instead: &'static str) -> Result<Zeroizing<String>, PromptError> {
+fn ask_secret(question: &str, instead: &'static str) -> Result<TypedSecret, PromptError> {
     if !is_interactive() {
         return Err(PromptError::NoTerminal { what: "the passphrase", instead });
     }
-    Ok(Zeroizing::new(rpassword::prompt_password(question)?))
+    Ok(TypedSecret::ask(question)?)
 }
 
 /// Asks for a line that is visible on the screen.
@@ -158,15 +190,29 @@ pub fn ask_line(question: &str, what: &'static str, instead: &'static str) -> Re
 
 /// The next line of standard input, with its line break; empty at the end.
 fn read_line() -> Result<Zeroizing<String>, PromptError> {
+    let line = read_line_as_bytes()?;
+    let error = match str::from_utf8(&line) {
+        _ if line.trim_ascii_end().len() >= LINE_BYTES => PromptError::Cut,
+        Ok(text) => return Ok(Zeroizing::new(text.to_owned())),
+        Err(_) => io::Error::other("this terminal does not send UTF-8: leave out the accents").into(),
+    };
+
+    // The shell would take the rest of a paste for commands, and keep them in its history.
+    while is_input_waiting(PASTE_PAUSE) && !read_line_as_bytes()?.is_empty() {}
+    Err(error)
+}
+
+fn read_line_as_bytes() -> io::Result<Zeroizing<Vec<u8>>> {
     let mut line = Zeroizing::new(Vec::with_capacity(LINE_BYTES + 1));
-    io::stdin().lock().read_until(b'\n', &mut line)?;
-    if line.trim_ascii_end().len() == LINE_BYTES {
-        // The shell would take the rest of a paste for commands, and keep them in its history.
-        while is_input_waiting(PASTE_PAUSE) && io::stdin().lock().read_until(b'\n', &mut line)? > 0 {}
-        return Err(PromptError::Cut);
+
+    #[allow(clippy::unbuffered_bytes, reason = "a buffer would keep the recovery phrase")]
+    for byte in unbuffered_input()?.bytes().take(LINE_BYTES + 1) {
+        line.push(byte?);
+        if line.ends_with(b"\n") {
+            break;
+        }
     }
-    let text = str::from_utf8(&line).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-    Ok(Zeroizing::new(text.to_owned()))
+    Ok(line)
 }
 
 /// Asks unless the owner has agreed already. Everything except yes means no: then `undone` says what did not happen.

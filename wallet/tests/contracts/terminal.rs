@@ -2,8 +2,8 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::process::{Child, Command};
-use std::sync::mpsc::{Receiver, channel};
+use std::process::{Child, Command, ExitStatus};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use rustix::termios::{LocalModes, tcgetattr};
@@ -73,13 +73,28 @@ impl Terminal {
     /// Waits for a question for a secret, and until typed letters are no longer shown; then answers it.
     #[track_caller]
     pub fn answer_secretly(&mut self, question: &str, answer: &str) {
+        self.type_secretly(question, format!("{answer}\n").as_bytes());
+    }
+
+    /// The same with any keys.
+    #[track_caller]
+    pub fn type_secretly(&mut self, question: &str, keys: &[u8]) {
         self.wait_for(question);
         let deadline = Instant::now() + PATIENCE;
-        while tcgetattr(&self.keyboard).unwrap().local_modes.contains(LocalModes::ECHO) {
+        while self.modes().contains(LocalModes::ECHO) {
             assert!(Instant::now() < deadline, "{question}: the answer would be on the screen");
             std::thread::yield_now();
         }
-        writeln!(self.keyboard, "{answer}").unwrap();
+        self.keyboard.write_all(keys).unwrap();
+    }
+
+    pub fn modes(&self) -> LocalModes {
+        tcgetattr(&self.keyboard).unwrap().local_modes
+    }
+
+    #[cfg(target_os = "linux")]
+    pub fn pid(&self) -> u32 {
+        self.child.id()
     }
 
     /// Waits for the end. Returns everything that was shown.
@@ -91,11 +106,19 @@ impl Terminal {
     /// The same for a program that must end with this exit code.
     #[track_caller]
     pub fn finish_with(mut self, code: i32) -> String {
-        while let Ok(bytes) = self.screen.recv_timeout(PATIENCE) {
-            self.shown.push_str(&String::from_utf8_lossy(&bytes));
-        }
-        let status = self.child.wait().unwrap();
+        let status = self.wait_for_end();
         assert_eq!(status.code(), Some(code), "{}", self.shown);
         self.shown.replace('\r', "")
+    }
+
+    #[track_caller]
+    pub fn wait_for_end(&mut self) -> ExitStatus {
+        loop {
+            match self.screen.recv_timeout(PATIENCE) {
+                Ok(bytes) => self.shown.push_str(&String::from_utf8_lossy(&bytes)),
+                Err(RecvTimeoutError::Disconnected) => return self.child.wait().unwrap(),
+                Err(RecvTimeoutError::Timeout) => panic!("the program does not end\n{}", self.shown),
+            }
+        }
     }
 }

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
 use tally_primitives::text;
+use tally_process::secrets::TypedSecret;
 use tally_process::{files, lines};
 use tally_rpc::methods::METHODS;
 use tally_rpc::rights::Rights;
@@ -87,12 +88,12 @@ const MAX_INPUT_BYTES: usize = 64 << 10;
 
 fn ask_password() -> Result<String> {
     let password = if io::stdin().is_terminal() {
-        let ask = |question| rpassword::prompt_password(question).map_err(unreadable);
+        let ask = |question| TypedSecret::ask(question).map_err(unreadable)?.into_new().map_err(CommandError::usage);
         let password = ask("The password: ")?;
         if ask("Again: ")? != password {
             return Err(CommandError::usage("the two passwords differ"));
         }
-        password
+        password.to_string()
     } else {
         text_of_input()?.lines().next().unwrap_or_default().to_owned()
     };

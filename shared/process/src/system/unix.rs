@@ -22,6 +22,8 @@ pub use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 pub use std::os::unix::process::CommandExt;
 
 mod family;
+#[cfg(feature = "secrets")]
+pub(crate) mod keyboard;
 mod other_user;
 #[cfg(feature = "signals")]
 mod stop;

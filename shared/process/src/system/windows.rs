@@ -15,6 +15,8 @@ use std::time::{Duration, Instant, SystemTime};
 use super::words::words_of;
 use super::{CommandLine, End};
 
+#[cfg(feature = "secrets")]
+pub(crate) mod keyboard;
 #[cfg(feature = "signals")]
 mod stop;
 #[cfg(feature = "signals")]

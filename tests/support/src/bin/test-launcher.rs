@@ -43,9 +43,12 @@ fn begin_session() -> std::io::Result<()> {
     use std::io::{IsTerminal, stdin};
     use tokio::signal::unix::{SignalKind, signal};
 
-    // The tests may run under `nohup`. A program inherits an ignored signal, but a caught one returns to its default.
+    // The tests may run under `nohup`, or after `&`. A program inherits an ignored signal, but a caught one returns to
+    // its default.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
-    let _caught = runtime.block_on(async { signal(SignalKind::hangup()) })?;
+    for kind in [SignalKind::hangup(), SignalKind::interrupt()] {
+        let _caught = runtime.block_on(async { signal(kind) })?;
+    }
 
     rustix::process::setsid()?;
     if stdin().is_terminal() {

@@ -356,9 +356,9 @@ struct Imported {
 pub(crate) fn move_labels(context: &Context, command: &LabelsCommand) -> Result<Printed> {
     match command {
         LabelsCommand::Export => {
-            let wallet = context.open()?;
+            let file = context.open_file()?;
             // The format is JSON already.
-            let text = export_labels(wallet.file.state(), &wallet.params.address_prefix);
+            let text = export_labels(file.state(), &file.mark.address_prefix);
             Ok(Printed::plain(text))
         }
         LabelsCommand::Import { file } => import(context, file),

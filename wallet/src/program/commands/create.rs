@@ -1,9 +1,5 @@
 //! `wallet create` makes a new wallet and its backup words, `wallet restore` one from the words of another. `wallet words` shows the words again,
 //! `wallet xpub` the key with which others can watch the wallet, and `wallet passphrase` changes, sets or removes the passphrase of the file.
-//!
-//! Words may have an extension (BIP 39's passphrase). A single different character leads to another wallet, and a file may hold invisible ones: a
-//! byte order mark, or a space at the end. For new words they are removed, because people write down only what they see. For words that are in use,
-//! the extension that has their payments is the right one.
 
 use std::path::{Path, PathBuf};
 
@@ -14,18 +10,17 @@ use tally_primitives::params::Params;
 use tally_process::tally::{examples_in, typed};
 use zeroize::Zeroizing;
 
+use super::phrase::{self, ExtensionArgs};
 use super::{Printed, addresses};
 use crate::files::address_list;
 use crate::files::wallet_file::{FileError, KdfParams, Mark, Protection, WalletFile};
-use crate::keys::words::{earlier_extensions, without_margins};
-use crate::keys::{Account, AccountKey, Addresses, Backup, CoinType, KeySource, KeysError, Words};
-use crate::ledger::{ChangeSet, GAP_LIMIT, Ledger, Rows};
-use crate::payments::{OnlineWallet, Wallet, WalletError};
+use crate::keys::{AccountKey, Backup, CoinType, KeySource, KeysError, Words};
+use crate::ledger::{ChangeSet, GAP_LIMIT};
+use crate::payments::{OnlineWallet, Wallet};
 use crate::program::event_printer::print_events;
-use crate::program::formats::{self, first_line};
 use crate::program::options::gap_parser;
-use crate::program::{Context, ProgramError, Result, command_for, prompt};
-use crate::sources::{Nodes, Scope, scan_chain};
+use crate::program::saved_output::{BEFORE_EXTENSION, BEFORE_PHRASE, NEEDS_EXTENSION};
+use crate::program::{Context, Result, command_for, prompt};
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -68,16 +63,6 @@ pub struct Restore {
     pub no_passphrase: bool,
 }
 
-#[derive(Debug, Args)]
-pub struct ExtensionArgs {
-    /// Ask for a BIP 39 passphrase (the "25th word"); each one leads to another wallet
-    #[arg(long, conflicts_with = "extension_file")]
-    pub extension: bool,
-    /// Read the BIP 39 passphrase from the first line of a file
-    #[arg(long, value_name = "FILE")]
-    pub extension_file: Option<PathBuf>,
-}
-
 #[derive(Serialize)]
 struct Made<'a> {
     file: &'a Path,
@@ -99,7 +84,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
         Some(text) => watched(text, params),
         None => {
             let words = Words::generate(if options.words == "24" { 24 } else { 12 })?;
-            Ok(KeySource::Backup(Backup { words, extension: of_new_words(context, &options.extension)? }))
+            Ok(KeySource::Backup(Backup { words, extension: phrase::new_extension(context, &options.extension)? }))
         }
     };
     let mut wallet = make(context, options.no_passphrase, keys)?;
@@ -122,14 +107,14 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
         ));
     };
     let extension = match backup.extension.is_empty() {
-        true => "",
-        false => {
-            "\nYou also need the BIP 39 passphrase: without it this phrase leads to another, empty wallet. Keep it in another place.\n"
-        }
+        true => String::new(),
+        false => format!(
+            "\n{NEEDS_EXTENSION} without it this phrase leads to another, empty wallet. Keep it in another place.\n"
+        ),
     };
     let words = backup.words.reveal();
     let warning = format!(
-        "Write this recovery phrase on paper, in this order. Anybody who has it can take the money. If you lose\n\
+        "{BEFORE_PHRASE} on paper, in this order. Anybody who has it can take the money. If you lose\n\
          the file or forget its passphrase, only `{} restore` with this phrase brings the money back.",
         typed("wallet")
     );
@@ -176,13 +161,10 @@ fn in_rows(words: &str) -> String {
     cells.chunks(4).map(|row| format!("{}\n", row.concat().trim_end())).collect()
 }
 
-const MAX_WORDS_BYTES: u64 = 64 << 10;
-
 pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     let read = |params: &Params| {
-        let words = Words::parse(&read_words(options.words_file.as_deref())?)?;
-        let is_used = |backup: &Backup| is_used(backup, params, options.gap, &mut context.nodes(params)?);
-        Ok(KeySource::Backup(of_used_words(context, words, &options.extension, is_used)?))
+        let is_used = |backup: &Backup| phrase::is_used(backup, params, options.gap, &mut context.nodes(params)?);
+        Ok(KeySource::Backup(phrase::read_backup(context, options.words_file.as_deref(), &options.extension, is_used)?))
     };
     let mut wallet = make(context, options.no_passphrase, read)?;
     // The file remembers how far to look for policy keys, because the owner may add the policies long after the restore.
@@ -211,98 +193,6 @@ pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     Ok(Printed::new(context, &Made { file, network, words: None, address, synced: Some(synced), rests }, text))
 }
 
-pub(super) fn read_words(file: Option<&Path>) -> Result<Zeroizing<String>> {
-    match file {
-        None => Ok(prompt::ask_words("give --words-file FILE (`-` is standard input)")?),
-        Some(path) => Ok(formats::read_text_file(path, MAX_WORDS_BYTES)?),
-    }
-}
-
-/// The extension of new words; empty if the owner wants none.
-fn of_new_words(context: &Context, options: &ExtensionArgs) -> Result<Zeroizing<String>> {
-    let typed = read(context, options)?;
-    let meant = Zeroizing::new(without_margins(&typed).to_owned());
-    if meant != typed {
-        context.notices.note("spaces and byte order marks around the BIP 39 passphrase are ignored");
-    }
-    Ok(meant)
-}
-
-/// Words that may have been in use, with the spelling of their extension that `is_used` finds payments for.
-pub(super) fn of_used_words(
-    context: &Context,
-    words: Words,
-    options: &ExtensionArgs,
-    is_used: impl FnMut(&Backup) -> Result<bool>,
-) -> Result<Backup> {
-    let typed = read(context, options)?;
-    let meant = Zeroizing::new(without_margins(&typed).to_owned());
-    let is_clear = meant == typed;
-    let mut backup = Backup { words, extension: meant.clone() };
-    if typed.is_empty() {
-        return Ok(backup);
-    }
-    match find_payments(&mut backup, earlier_extensions(&typed), is_used) {
-        Ok(true) if backup.extension != meant => context.notices.note(
-            "a space or byte order mark around the BIP 39 passphrase counts as a part of it: there are payments to that wallet",
-        ),
-        Ok(_) if is_clear => {}
-        Ok(true) => context.notices.note(
-            "spaces and byte order marks around the BIP 39 passphrase are ignored: there are payments to the wallet without them",
-        ),
-        Ok(false) => context.notices.note(
-            "spaces and byte order marks around the BIP 39 passphrase are ignored: there are no payments with or without them",
-        ),
-        Err(ProgramError::Wallet(WalletError::Nodes(error))) if error.is_unreachable() => {
-            backup.extension = meant;
-            context.notices.note(
-                "spaces and byte order marks around the BIP 39 passphrase are ignored, because no node could be asked whether there are payments \
-                 with them; if payments are missing later, restore the recovery phrase again, to another file",
-            );
-        }
-        Err(error) => return Err(error),
-    }
-    Ok(backup)
-}
-
-/// Gives the backup the first spelling of its extension that has payments: its own, else one of the others. If none has any, nothing changes.
-fn find_payments(
-    backup: &mut Backup,
-    others: Vec<Zeroizing<String>>,
-    mut is_used: impl FnMut(&Backup) -> Result<bool>,
-) -> Result<bool> {
-    let meant = backup.extension.clone();
-    for spelling in [meant.clone()].into_iter().chain(others) {
-        backup.extension = spelling;
-        if is_used(backup)? {
-            return Ok(true);
-        }
-    }
-    backup.extension = meant;
-    Ok(false)
-}
-
-/// Whether these words ever received a payment, also beyond `gap` unused addresses.
-pub(super) fn is_used(backup: &Backup, params: &Params, gap: u32, nodes: &mut Nodes) -> Result<bool> {
-    let account = Account::derive(&backup.words.seed(&backup.extension), CoinType::from(&params.address_prefix))?;
-    let mut addresses = Addresses::new(&account, params.address_prefix.clone());
-    let mut rows = Rows::default();
-    rows.look_beyond(gap);
-    let snapshot = scan_chain(&mut addresses, &mut Ledger::default(), rows, Scope::Addresses, nodes, None)?;
-    Ok(snapshot.changes != ChangeSet::default())
-}
-
-/// The extension as it was typed (twice, since a slip would lead to another wallet), or as it is in the file.
-fn read(context: &Context, options: &ExtensionArgs) -> Result<Zeroizing<String>> {
-    match &options.extension_file {
-        Some(path) => Ok(first_line(path, &context.notices)?),
-        None if options.extension => {
-            Ok(prompt::ask_secret_twice("The BIP 39 passphrase", "give --extension-file FILE")?)
-        }
-        None => Ok(Zeroizing::default()),
-    }
-}
-
 #[derive(Debug, Args)]
 pub struct WordsArgs {
     /// Do not ask before showing it
@@ -329,17 +219,20 @@ struct ShownWords {
 }
 
 pub(crate) fn show_words(context: &Context, options: &WordsArgs) -> Result<Printed> {
-    let wallet = context.open()?;
-    let Backup { words, extension } = wallet.file.keys.backup().ok_or(KeysError::WatchOnly)?;
+    let file = context.open_file()?;
+    let Backup { words, extension } = file.keys.backup().ok_or(KeysError::WatchOnly)?;
     let question = "Anybody who sees the recovery phrase can take all the money. Are you alone?";
     prompt::agree(question, options.yes, "the recovery phrase stays hidden")?;
     let extension = Some(extension.clone()).filter(|extension| !extension.is_empty());
     let words = words.reveal();
     let text = match &extension {
-        Some(extension) => format!("{}\nand the BIP 39 passphrase: {}", *words, **extension),
+        Some(extension) => format!("{}\n{BEFORE_EXTENSION}{}", *words, **extension),
         None => words.to_string(),
     };
-    Ok(Printed::new(context, &ShownWords { words, extension }, text))
+
+    // A line break for the terminal would change the passphrase.
+    let is_data = context.json || extension.is_some();
+    Ok(Printed { is_data, ..Printed::new(context, &ShownWords { words, extension }, text) })
 }
 
 #[derive(Serialize)]
@@ -349,9 +242,9 @@ struct ShownXpub {
 }
 
 pub(crate) fn show_xpub(context: &Context) -> Result<Printed> {
-    let wallet = context.open()?;
-    let coin = CoinType::from(&wallet.params.address_prefix);
-    let xpub = wallet.account.key().to_string();
+    let file = context.open_file()?;
+    let coin = CoinType::from(&file.mark.address_prefix);
+    let xpub = file.keys.account(coin)?.key().to_string();
     let path = format!("m/86'/{}'/0'", coin.number());
     Ok(Printed::new(context, &ShownXpub { xpub: xpub.clone(), path }, xpub))
 }

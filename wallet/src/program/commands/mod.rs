@@ -24,6 +24,7 @@ pub mod orders;
 pub(super) mod outline;
 pub mod partial;
 mod paying;
+pub mod phrase;
 pub mod policy;
 mod reporting;
 pub mod send;

@@ -35,6 +35,7 @@ use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
 use crate::program::outbid::warn_if_held_back;
 use crate::program::recipients::Payee;
+use crate::program::saved_output::find_transaction;
 use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::{NodesError, Scope};
 
@@ -419,7 +420,7 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             transaction.txid()
         }
         false => {
-            let transaction = encode::decode_hex(&hex_digits(&text), MAX_ENCODED_SIZE);
+            let transaction = encode::decode_hex(&hex_digits(&find_transaction(&text)?), MAX_ENCODED_SIZE);
             let transaction: Transaction = transaction.map_err(|source| ProgramError::Transaction { source })?;
             let params = params(context)?;
             let mut nodes = context.nodes(&params)?;

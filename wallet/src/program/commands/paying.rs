@@ -26,6 +26,7 @@ use crate::policies::UnixTime;
 use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
 use crate::program::options::Consent;
+use crate::program::saved_output::BEFORE_UNSENT;
 use crate::program::{Context, Notices, Result, prompt};
 use crate::sources::NodesError;
 
@@ -467,7 +468,7 @@ impl Sent {
             );
         }
         match &self.hex {
-            Some(hex) => format!("{}\nNothing was sent. The transaction {}:\n{hex}", self.summary, self.txid),
+            Some(hex) => format!("{}\n{BEFORE_UNSENT}{}:\n{hex}", self.summary, self.txid),
             None => {
                 let how = match (self.answer, self.repeated) {
                     (Some(_), _) => "Perhaps sent",

@@ -30,6 +30,7 @@ use crate::policies::{
     needs_signature, parse, risks, short_text, tree, ways,
 };
 use crate::program::formats::{self, render, text_or};
+use crate::program::saved_output::{AFTER_POLICY, BEFORE_FORGOTTEN, BEFORE_POLICY, find_policy};
 use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::Nodes;
 
@@ -157,7 +158,7 @@ fn read(wallet: &mut Wallet, lock: Option<&FileLock>, typed: &PolicyText) -> Res
         return Ok(NamedPolicy { policy: known.policy.clone(), names: known.names.clone() });
     }
     let text = match typed.text.as_str() {
-        "-" => formats::read_text_file(Path::new("-"), 65_536)?.trim().to_owned(),
+        "-" => find_policy(&formats::read_text_file(Path::new("-"), 65_536)?)?,
         text => text.to_owned(),
     };
     let mut names = KeyNames::default();
@@ -235,8 +236,8 @@ fn show(context: &Context, wallet: &mut Wallet, named: NamedPolicy, title: &str)
     let (address, text) = (wallet.address_to(policy.hash()), full_text(&policy, &names));
     let tree = tree(&policy, &names, &|key| own.contains_key(key));
     let warning = if needs_signature(&policy) { String::new() } else { format!("\n\n{ANYBODYS}") };
-    let note = if own.is_empty() { "\n\nNote: it contains no key of this wallet." } else { "" };
-    let shown = format!("{title}{address}\n\n{tree}\n\n{table}{warning}\n\nFor the others:\n{text}{note}");
+    let note = if own.is_empty() { format!("\n\n{AFTER_POLICY}") } else { String::new() };
+    let shown = format!("{title}{address}\n\n{tree}\n\n{table}{warning}\n\n{BEFORE_POLICY}\n{text}{note}");
     let own_keys = own.into_keys().collect();
     Ok(Printed::new(context, &ShownPolicy { address, text, policy, own_keys, ways }, shown))
 }
@@ -279,7 +280,7 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
     let (policy, text) = (known.policy.clone(), full_text(&known.policy, &known.names));
     let nodes = context.nodes(&wallet.params).map_err(ProgramError::from);
     let forgotten = |name, text, held| {
-        let shown = format!("Forgot {name}. It was:\n{text}");
+        let shown = format!("Forgot {name}. {BEFORE_FORGOTTEN}\n{text}");
         Ok(Printed::new(context, &ForgottenPolicy { name, text, held }, shown))
     };
     let held = match nodes.and_then(|mut nodes| Ok(wallet.forget_empty_policy(&lock, &mut nodes, &policy)?)) {

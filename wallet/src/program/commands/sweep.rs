@@ -16,12 +16,12 @@ use tally_process::shell;
 use tally_process::tally::examples_in;
 use zeroize::Zeroizing;
 
-use super::create::{self, ExtensionArgs};
 use super::paying::{Session, agree, fee_line};
+use super::phrase::{self, ExtensionArgs};
 use super::{Printed, sent_in};
 use crate::files::network;
 use crate::files::wallet_file::Closed;
-use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError, Words};
+use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError};
 use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
 use crate::orders::{Book, FINAL_DEPTH};
 use crate::payments::partial::PartialError;
@@ -35,6 +35,7 @@ use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
 use crate::program::options::{Paying, gap_parser};
 use crate::program::prompt::PassphraseSource;
+use crate::program::saved_output::BEFORE_UNSENT;
 use crate::program::{Context, Result, command_for, formats};
 use crate::sources::{Nodes, NodesError, Scope, scan_chain};
 
@@ -224,9 +225,8 @@ impl Source {
             (Some(path), _) => from_wallet(context, path, options, wallet, nodes),
             (None, Some(path)) => from_keys(read_keys(path)?, wallet, nodes),
             (None, None) => {
-                let words = Words::parse(&create::read_words(options.words_file.as_deref())?)?;
-                let is_used = |backup: &Backup| create::is_used(backup, &wallet.params, options.gap, nodes);
-                let backup = create::of_used_words(context, words, &options.extension, is_used)?;
+                let is_used = |backup: &Backup| phrase::is_used(backup, &wallet.params, options.gap, nodes);
+                let backup = phrase::read_backup(context, options.words_file.as_deref(), &options.extension, is_used)?;
                 from_words(context, &KeySource::Backup(backup), options.gap, wallet, nodes)
             }
         }
@@ -514,7 +514,7 @@ impl Batch {
             let hex = consent.dry_run.then(|| hex::encode(encode::encode(transaction)));
             let answer = (index == accepted).then_some("unknown");
             lines.push(match (&hex, answer) {
-                (Some(hex), _) => format!("Nothing was sent. The transaction {txid}:\n{hex}"),
+                (Some(hex), _) => format!("{BEFORE_UNSENT}{txid}:\n{hex}"),
                 (None, None) => format!("Sent in transaction {txid}"),
                 (None, Some(_)) => format!("Perhaps sent in transaction {txid}"),
             });

@@ -7,6 +7,7 @@ use tally_primitives::text::{hex_digits, plain_sign};
 use super::{Result, ShowError};
 use crate::program::ProgramError;
 use crate::program::formats::read_pasted;
+use crate::program::saved_output::find_transaction;
 
 /// The largest block in hex, in UTF-16, with a space after each byte and room for line breaks.
 const MAX_INPUT_BYTES: u64 = 8 * MAX_BLOCK_SIZE as u64;
@@ -50,7 +51,7 @@ pub fn read(arguments: &[String], address_of: impl Fn(&str) -> Option<Address>) 
     // `tally show 5 > 5` must not read that file.
     let pasted = match is_on_chain(last) || keyword(last).is_some() || address_of(last).is_some() {
         true => last.clone(),
-        false => read_pasted(last, MAX_INPUT_BYTES).map_err(ProgramError::from)?,
+        false => find_transaction(&read_pasted(last, MAX_INPUT_BYTES).map_err(ProgramError::from)?)?,
     };
     if pasted.trim().is_empty() {
         return Err(needs_one_thing());

@@ -1,0 +1,132 @@
+//! Passphrases and recovery phrases that are typed on a terminal.
+
+use std::fs;
+use std::os::unix::process::ExitStatusExt;
+
+use rustix::termios::LocalModes;
+use tally_testing::isolated;
+use tally_testing::unix::Signal;
+
+use super::node::MockNode;
+use super::run::Home;
+use crate::contracts::terminal::Terminal;
+
+const PHRASE: &str = "legal winner thank year wave sausage worth useful legal winner thank yellow";
+
+/// `Käse-Café` as a Latin-1 terminal sends it, and what the released versions have made of that.
+const IN_LATIN_1: &[u8] = b"K\xe4se-Caf\xe9\r";
+const DAMAGED: &str = "K\u{fffd}-Caf\u{fffd}";
+
+fn start(home: &Home, line: &str) -> Terminal {
+    Terminal::start(&home.command(&Vec::from_iter(line.split(' '))))
+}
+
+#[test]
+fn a_new_secret_must_be_utf_8() {
+    let home = Home::new();
+    home.run(&["-w", "old", "create", "--no-passphrase", "--json"]).json();
+    let old = fs::read(home.path("old")).unwrap();
+
+    for line in ["-w new create", "-w new create --no-passphrase --extension", "-w old passphrase"] {
+        let mut terminal = start(&home, line);
+        terminal.type_secretly(": ", IN_LATIN_1);
+        terminal.wait_for("UTF-8");
+        terminal.finish_with(1);
+    }
+    assert!(!home.path("new").exists());
+    assert_eq!(fs::read(home.path("old")).unwrap(), old);
+}
+
+#[test]
+fn the_same_keys_open_an_existing_wallet() {
+    let with_corrections = "wrong\x15Käsx\x7fe\x1b[D\t\r".as_bytes();
+
+    for (passphrase, keys) in [(DAMAGED, IN_LATIN_1), ("Käse", with_corrections)] {
+        let home = Home::new();
+        home.run_with_passphrase(&["create", "--json"], passphrase).json();
+
+        let mut terminal = start(&home, "xpub");
+        terminal.type_secretly("Passphrase of", keys);
+        assert_eq!(terminal.finish().contains("UTF-8"), passphrase == DAMAGED);
+    }
+}
+
+#[test]
+fn a_damaged_passphrase_restores_on_either_terminal() {
+    let home = Home::new();
+    let node = MockNode::start("damaged");
+    home.create("any", &node);
+    fs::write(home.path("phrase"), PHRASE).unwrap();
+
+    let restore = |wallet: &str, keys: &[u8]| {
+        let place = format!("-w {wallet} --network network.toml --rpc {} --cookie cookie", node.url());
+        let mut terminal = start(&home, &format!("{place} restore --no-passphrase --words-file phrase --extension"));
+        terminal.type_secretly("The BIP 39 passphrase", keys);
+        terminal.type_secretly("Again", keys);
+        terminal.finish();
+        home.run(&["-w", wallet, "words", "--yes", "--json"]).json()["extension"].clone()
+    };
+    assert_eq!(restore("old", IN_LATIN_1), DAMAGED);
+    assert_eq!(restore("unpaid", "Käse-Café\r".as_bytes()), "Käse-Café");
+
+    node.pay(home.run(&["-w", "old", "address"]).stdout.trim(), 5_000, Some(40), false);
+    assert_eq!(restore("paid", "Käse-Café\r".as_bytes()), DAMAGED);
+}
+
+#[test]
+fn ctrl_c_ends_the_script_and_restores_echo() {
+    let home = Home::new();
+    let mut script = isolated::command_in("sh", home.directory.path());
+    script.args(["-c", "\"$0\" create; touch next-step", env!("CARGO_BIN_EXE_wallet")]);
+
+    let mut terminal = Terminal::start(&script);
+    terminal.type_secretly("A passphrase", b"half\x03");
+    assert_eq!(terminal.wait_for_end().signal(), Some(Signal::INT.as_raw()));
+    assert!(!home.path("next-step").exists());
+    assert!(terminal.modes().contains(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG));
+}
+
+#[test]
+fn an_empty_passphrase_names_the_right_option() {
+    let home = Home::new();
+    fs::write(home.path("empty"), "\n").unwrap();
+    home.run(&["create", "--passphrase-file", "empty"]).fails_with(1, "use --no-passphrase");
+
+    home.run(&["create", "--no-passphrase", "--json"]).json();
+    home.run(&["passphrase", "--new-passphrase-file", "empty"]).fails_with(1, "use --remove");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_typed_phrase_is_erased() {
+    let home = Home::new();
+    let mut terminal = start(&home, "restore");
+    // The wallet keeps small letters.
+    let typed = PHRASE.to_uppercase();
+    terminal.answer("The recovery phrase", &typed);
+    terminal.type_secretly("A passphrase", b"");
+
+    match writable_memory(terminal.pid()) {
+        Ok(memory) => assert!(!String::from_utf8_lossy(&memory).contains(&typed[typed.len() / 2..])),
+        Err(_) => tally_testing::skip::even_in_ci("only root can read the memory of a wallet"),
+    }
+    terminal.answer("", "");
+    terminal.finish_with(1);
+}
+
+#[cfg(target_os = "linux")]
+fn writable_memory(pid: u32) -> std::io::Result<Vec<u8>> {
+    use std::os::unix::fs::FileExt;
+
+    let file = fs::File::open(format!("/proc/{pid}/mem"))?;
+    let mut memory = Vec::new();
+    for line in fs::read_to_string(format!("/proc/{pid}/maps"))?.lines() {
+        let Some((range, _)) = line.split_once(" rw") else { continue };
+        let bounds = Vec::from_iter(range.split('-').map(|digits| usize::from_str_radix(digits, 16).unwrap()));
+
+        let mut part = vec![0; bounds[1] - bounds[0]];
+        file.read_exact_at(&mut part, bounds[0] as u64).unwrap();
+        memory.extend(part);
+    }
+    Ok(memory)
+}
