@@ -9,6 +9,8 @@
 //! The bytes are the format's version (u32, little-endian), the data in the one binary encoding, and the first four bytes of the SHA-256d of both.
 //! Text around the block is ignored, and so is what mail programs do to it: see [`plain`].
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tally_primitives::encode::{self, DecodeError};
@@ -45,6 +47,12 @@ pub enum ArmourError {
     Version { found: u32, known: u32 },
     #[error("its data are invalid: {source}")]
     Malformed { source: DecodeError },
+    #[error("block {number} in the text is damaged: {source}")]
+    InBlock { number: usize, source: Box<ArmourError> },
+    #[error(
+        "it has {count} different blocks 'TALLYSTICK {title}', perhaps an old one in a quotation: keep only the right one"
+    )]
+    Several { title: &'static str, count: usize },
 }
 
 /// Writes `data` as text, with a line break at the end.
@@ -57,16 +65,25 @@ pub fn write(kind: Kind, data: &impl Serialize) -> String {
     format!("{}\n{lines}{}\n", heading("BEGIN", kind), heading("END", kind))
 }
 
-/// Reads the first block of this kind in `text`.
+/// Reads the only block of this kind in `text`. Equal blocks count as one.
 pub fn read<T: DeserializeOwned>(kind: Kind, text: &str) -> Result<T, ArmourError> {
-    let bytes = bytes_of(kind, text)?;
-    let (content, checksum) = match bytes.len().checked_sub(CHECKSUM_BYTES) {
-        Some(length) if length >= VERSION_BYTES => bytes.split_at(length),
-        _ => return Err(ArmourError::Checksum),
-    };
-    if sha256d(content)[..CHECKSUM_BYTES] != *checksum {
-        return Err(ArmourError::Checksum);
+    match &blocks_in(kind, text)?.contents[..] {
+        [only] => decode(kind, only),
+        all => Err(ArmourError::Several { title: kind.title, count: all.len() }),
     }
+}
+
+/// Reads the different blocks of this kind in `text`, of which there must be at least one.
+pub fn read_all<T: DeserializeOwned>(kind: Kind, text: &str) -> Result<Vec<T>, ArmourError> {
+    blocks_in(kind, text)?.contents.iter().map(|content| decode(kind, content)).collect()
+}
+
+/// Whether a text has blocks of this kind, and nothing else.
+pub fn is_alone(kind: Kind, text: &str) -> bool {
+    blocks_in(kind, text).is_ok_and(|blocks| !blocks.has_other_text)
+}
+
+fn decode<T: DeserializeOwned>(kind: Kind, content: &[u8]) -> Result<T, ArmourError> {
     let (version, data) = content.split_first_chunk::<VERSION_BYTES>().ok_or(ArmourError::Checksum)?;
     let version = u32::from_le_bytes(*version);
     if version != kind.version {
@@ -84,20 +101,63 @@ pub fn is_in(kind: Kind, text: &str) -> bool {
     split_at_heading(&plain(text), "BEGIN", kind).is_some()
 }
 
-fn bytes_of(kind: Kind, text: &str) -> Result<Vec<u8>, ArmourError> {
+struct Blocks {
+    /// In the order of the text, without repetitions.
+    contents: Vec<Vec<u8>>,
+    has_other_text: bool,
+}
+
+/// Fails if any block is damaged, because that may be the one that the sender means.
+fn blocks_in(kind: Kind, text: &str) -> Result<Blocks, ArmourError> {
     let title = kind.title;
     let text = plain(text);
-    let (_, block) = split_at_heading(&text, "BEGIN", kind).ok_or(ArmourError::Missing { title })?;
-    let (content, _) = split_at_heading(block, "END", kind).ok_or(ArmourError::CutOff { title })?;
-    let mut digits = String::with_capacity(content.len());
-    for (line, part) in (1..).zip(content.lines()) {
+    let mut rest = text.as_str();
+    let mut contents = Vec::new();
+    let mut has_other_text = false;
+
+    while let Some((before, block)) = split_at_heading(rest, "BEGIN", kind) {
+        let number = contents.len() + 1;
+        let locate = |error| match number > 1 || is_in(kind, block) {
+            true => ArmourError::InBlock { number, source: Box::new(error) },
+            false => error,
+        };
+
+        let (lines, after) =
+            split_at_heading(block, "END", kind).ok_or(ArmourError::CutOff { title }).map_err(locate)?;
+        contents.push(content_of(lines).map_err(locate)?);
+        has_other_text |= !is_blank(before);
+        // The last hyphen may also begin the next heading, if the line break between them is lost.
+        rest = &text[text.len() - after.len() - 1..];
+    }
+    if contents.is_empty() {
+        return Err(ArmourError::Missing { title });
+    }
+
+    let mut seen = BTreeSet::new();
+    contents.retain(|content| seen.insert(sha256d(content)));
+    Ok(Blocks { contents, has_other_text: has_other_text || !is_blank(rest) })
+}
+
+fn is_blank(text: &str) -> bool {
+    text.trim_start_matches('-').trim().is_empty()
+}
+
+/// The bytes of a block without their checksum.
+fn content_of(lines: &str) -> Result<Vec<u8>, ArmourError> {
+    let mut digits = String::with_capacity(lines.len());
+    for (line, part) in (1..).zip(lines.lines()) {
         let start = digits.len();
         digits.extend(part.split_whitespace());
         if !digits[start..].bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(ArmourError::NotHex { line });
         }
     }
-    hex::decode(&digits).map_err(|_| ArmourError::Checksum)
+
+    let bytes = hex::decode(&digits).map_err(|_| ArmourError::Checksum)?;
+    match bytes.split_last_chunk::<CHECKSUM_BYTES>() {
+        Some((content, checksum)) if sha256d(content).starts_with(checksum) => Ok(content.to_vec()),
+        _ => Err(ArmourError::Checksum),
+    }
 }
 
 /// The text without the changes of mail programs: they quote lines with `>`, add invisible characters, and turn hyphens into dashes.

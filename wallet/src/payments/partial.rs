@@ -31,8 +31,8 @@ pub enum PartialError {
     Invalid { problem: String },
     #[error("it belongs to another network: its genesis is {found}, this wallet's network has {expected}")]
     WrongNetwork { found: BlockHash, expected: BlockHash },
-    #[error("these are different transactions, so their signatures cannot be combined")]
-    Different,
+    #[error("{one} and {other} are different transactions, so their signatures cannot be combined")]
+    Different { one: Txid, other: Txid },
     #[error("no key of this wallet can sign it")]
     NotMine,
     #[error("{} does not hold a secret: 64 hexadecimal digits", file.display())]
@@ -114,11 +114,20 @@ impl PartialTransaction {
         Ok(partial)
     }
 
-    /// Reads the text form, and checks everything that needs no node, including all signatures.
+    /// Reads the text form, and checks everything that needs no node, including all signatures. A mail may quote earlier
+    /// ones: copies of one transaction are combined, and different transactions are refused.
     pub fn read(text: &str) -> Result<PartialTransaction, PartialError> {
-        let partial: PartialTransaction = armour::read(KIND, text)?;
-        partial.check()?;
+        let mut copies: Vec<PartialTransaction> = armour::read_all(KIND, text)?;
+        copies.iter().try_for_each(PartialTransaction::check)?;
+
+        let mut partial = copies.remove(0);
+        copies.iter().try_for_each(|copy| partial.combine(copy))?;
         Ok(partial)
+    }
+
+    /// The transaction in a text that has nothing else.
+    pub fn alone_in(text: &str) -> Option<PartialTransaction> {
+        PartialTransaction::read(text).ok().filter(|_| armour::is_alone(KIND, text))
     }
 
     /// Whether a text contains such a transaction, perhaps a damaged one.
@@ -237,7 +246,7 @@ impl PartialTransaction {
     /// Adds the signatures and secrets of another copy.
     pub fn combine(&mut self, other: &PartialTransaction) -> Result<(), PartialError> {
         if other.genesis != self.genesis || other.sighash() != self.sighash() {
-            return Err(PartialError::Different);
+            return Err(PartialError::Different { one: self.unsigned().txid(), other: other.unsigned().txid() });
         }
         for (key, signature) in &other.signatures {
             self.insert(*key, *signature);

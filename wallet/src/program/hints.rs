@@ -10,6 +10,7 @@ use super::advice::AdvisedCommand::{self, Abandon, Cancel, Retry, RetryAndWait, 
 use super::advice::ShownTxid;
 use super::{ConfigError, ProgramError, wait};
 use crate::contracts::ContractError;
+use crate::files::armour::ArmourError;
 use crate::files::network::NetworkError;
 use crate::files::wallet_file::FileError;
 use crate::keys::KeysError;
@@ -182,6 +183,9 @@ fn hint_for(error: &WalletError) -> Option<Hint> {
         }
         WalletError::Policy(PolicyUseError::NotAlone { .. }) => {
             "`wallet partial create ADDRESS AMOUNT --from POLICY --output FILE` writes a partially signed transaction for the others to sign"
+        }
+        WalletError::Partial(PartialError::Different { .. } | PartialError::Armour(ArmourError::InBlock { .. })) => {
+            "keep only the transaction that you mean; a mail may quote an older one"
         }
         WalletError::Partial(PartialError::Armour(_)) => {
             "copy everything from the line that begins with -----BEGIN to the one that begins with -----END"

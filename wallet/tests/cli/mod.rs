@@ -10,6 +10,7 @@ mod gone;
 mod http;
 mod keys;
 mod labels;
+mod mail;
 mod mempool;
 mod mishaps;
 mod names;

@@ -48,3 +48,14 @@ fn each_kind_of_damage_has_its_error() {
     assert_eq!(read(&newer), ArmourError::Version { found: 4, known: 3 });
     assert!(matches!(read(&write(KIND, &1u8)), ArmourError::Malformed { .. }));
 }
+
+#[test]
+fn only_equal_blocks_count_as_one() {
+    let old = write(KIND, &1u8);
+    let new = write(KIND, &2u8);
+    assert_eq!(read(KIND, &format!("> {old}\n{old}")), Ok(1u8));
+
+    for text in [format!("> {old}\n{new}"), format!("{old}{new}").replace('\n', "")] {
+        assert_eq!(read::<u8>(KIND, &text), Err(ArmourError::Several { title: "TEST", count: 2 }));
+    }
+}

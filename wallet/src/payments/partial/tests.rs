@@ -145,7 +145,8 @@ fn what_no_wallet_makes_is_refused() {
     let mut stranger = partial.clone();
     assert_eq!(stranger.sign(&secret(9)), Err(PartialError::NotMine));
     stranger.memo.push(0);
-    assert_eq!(stranger.combine(&partial), Err(PartialError::Different));
+    let different = PartialError::Different { one: stranger.unsigned().txid(), other: partial.unsigned().txid() };
+    assert_eq!(stranger.combine(&partial), Err(different));
 }
 
 fn seen(partial: &PartialTransaction, height: Option<Height>) -> View {

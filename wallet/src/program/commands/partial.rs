@@ -1,7 +1,5 @@
 //! `wallet partial`: transactions that several people sign on several machines. `wallet broadcast` reads these and finished ones.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
@@ -11,7 +9,7 @@ use tally_primitives::encode;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::text::hex_digits;
+use tally_primitives::text::{self, hex_digits};
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
@@ -19,7 +17,7 @@ use tally_process::tally::typed;
 use super::finished::{Replacement, send_foreign, send_from};
 use super::paying::fee_parts;
 use super::{Printed, sent_in};
-use crate::files::replace::{check_place, write_atomically};
+use crate::files::replace::{check_place, read_limited, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
@@ -87,7 +85,8 @@ pub struct CreatePartial {
 
 #[derive(Debug, Args)]
 pub struct OutputFile {
-    /// Write the transaction to a file instead of printing it. The file must be new or already hold such a transaction
+    /// Write the transaction to a file instead of printing it. The file must be new or already hold such a transaction.
+    /// A copy of the same transaction keeps its signatures
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
 }
@@ -210,16 +209,23 @@ impl Written {
         Ok(Written { view: partial.view(&viewer), partial: None, file: None, is_known: false })
     }
 
-    fn to(mut self, output: &OutputFile, partial: &PartialTransaction) -> Result<Written> {
-        match &output.output {
-            Some(path) => {
-                check_output(output)?;
-                write_atomically(path, partial.to_text().as_bytes())?;
-                self.file = Some(path.clone());
-            }
-            None => self.partial = Some(partial.to_text()),
+    /// Writes the transaction to its file, or keeps its text for printing.
+    fn save(
+        context: &Context,
+        wallet: &mut Wallet,
+        mut partial: PartialTransaction,
+        height: Option<Height>,
+        output: &OutputFile,
+    ) -> Result<Written> {
+        if let Some(old) = read_output(output)? {
+            // This fails only for another transaction, which is overwritten.
+            let _ = partial.combine(&old);
         }
-        Ok(self)
+
+        let seen = Written::seen(context, wallet, &partial, height)?;
+        let Some(path) = &output.output else { return Ok(Written { partial: Some(partial.to_text()), ..seen }) };
+        write_atomically(path, partial.to_text().as_bytes())?;
+        Ok(Written { file: Some(path.clone()), ..seen })
     }
 
     fn text(&self) -> String {
@@ -242,15 +248,16 @@ struct Finished<'a> {
     hex: &'a str,
 }
 
-/// Refuses an `--output` file that holds anything else than a partially signed transaction as this program writes it.
-fn check_output(output: &OutputFile) -> Result<(), FileError> {
-    let is_partial = |file: &mut File| {
-        let mut text = String::new();
-        file.take(MAX_FILE_BYTES).read_to_string(&mut text)?;
-        Ok(PartialTransaction::read(&text).is_ok_and(|partial| partial.to_text() == text))
-    };
-    let check = |path: &PathBuf| check_place(path, "a partially signed transaction alone", is_partial);
-    output.output.as_ref().map_or(Ok(()), check)
+/// The transaction that the `--output` file has so far. Refuses a file that holds anything else.
+fn read_output(output: &OutputFile) -> Result<Option<PartialTransaction>, FileError> {
+    let Some(path) = &output.output else { return Ok(None) };
+
+    let mut old = None;
+    check_place(path, "a partially signed transaction alone", |file| {
+        old = PartialTransaction::alone_in(&text::decode(&read_limited(file, MAX_FILE_BYTES)?)?);
+        Ok(old.is_some())
+    })?;
+    Ok(old)
 }
 
 pub(super) fn read_text(path: &Path) -> Result<String> {
@@ -271,7 +278,7 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 }
 
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
-    check_output(&options.output)?;
+    read_output(&options.output)?;
     let OnlineWallet { mut wallet, mut nodes } = context.online()?;
     let terms = read_terms(context, options, &wallet.params)?;
 
@@ -327,7 +334,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     };
     let inputs = payment.spent.iter().map(input).collect::<Result<_, WalletError>>()?;
     let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, memo)?;
-    Written::seen(context, &mut wallet, &partial, Some(height))?.to(&options.output, &partial)
+    Written::save(context, &mut wallet, partial, Some(height), &options.output)
 }
 
 fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Result<Terms> {
@@ -343,7 +350,7 @@ fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Re
 }
 
 fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
-    check_output(&options.output)?;
+    read_output(&options.output)?;
     let mut wallet = context.open()?;
     let mut partial = load(&wallet, &options.file.file)?;
     let seen = Written::seen(context, &mut wallet, &partial, None)?;
@@ -363,19 +370,18 @@ fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
     wallet.sign_partial(&mut partial)?;
     note_signature(&mut wallet, &partial.unsigned());
 
-    let signed = Written::seen(context, &mut wallet, &partial, None)?;
-    Written { is_known: true, ..signed }.to(&options.output, &partial)
+    Ok(Written { is_known: true, ..Written::save(context, &mut wallet, partial, None, &options.output)? })
 }
 
 fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
-    check_output(&options.output)?;
+    read_output(&options.output)?;
     let mut wallet = context.open()?;
     let mut all = options.files.iter().map(|path| load(&wallet, path)).collect::<Result<Vec<_>, _>>()?.into_iter();
     let mut partial = all.next().ok_or(PartialError::NotMine)?;
     for other in all {
         partial.combine(&other)?;
     }
-    Written::seen(context, &mut wallet, &partial, None)?.to(&options.output, &partial)
+    Written::save(context, &mut wallet, partial, None, &options.output)
 }
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
