@@ -44,6 +44,8 @@ pub enum WalletEvent {
     Progress(ProgressEvent),
     /// A payment into a contract will wait for a stranger's transaction.
     FundingHeldBack(HeldBack),
+    /// This address was given out before, because a restored wallet would not find a new one.
+    AddressReused,
     /// A wallet that is restored from the recovery phrase would not find this address.
     AddressBeyondGap,
     /// The same for the policy key with this index.

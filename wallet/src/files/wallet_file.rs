@@ -28,7 +28,7 @@ use zeroize::Zeroizing;
 
 use self::payload::{Parts, SecretBytes, Stamp};
 use super::replace::{FileLock, write_atomically};
-use crate::keys::{Backup, KeySource, Words, hide_in_debug, words};
+use crate::keys::{Backup, KeySource, Keychain, Words, hide_in_debug, words};
 use crate::ledger::{ChangeSet, State};
 
 /// How long a change waits for another process that holds the file.
@@ -125,8 +125,8 @@ impl Closed {
     }
 
     pub fn open(self, passphrase: Option<&Passphrase>) -> Result<WalletFile, FileError> {
-        let (key, (keys, state)) = self.envelope.unseal(&self.path, passphrase)?;
-        Ok(WalletFile::new(self.path, self.envelope, key, keys, state))
+        let (key, contents) = self.envelope.unseal(&self.path, passphrase)?;
+        Ok(WalletFile::new(self.path, self.envelope, key, contents))
     }
 }
 
@@ -138,6 +138,8 @@ pub struct WalletFile {
     key: Option<FileKey>,
     pub keys: KeySource,
     state: State,
+    /// See [`WalletFile::current_address`]. [`State`] is a stable type, so it can get no further field.
+    current_address: Option<u32>,
     /// The genesis of the network whose payments are in `state`. See [`WalletFile::enter`].
     network: Option<BlockHash>,
     /// Changes that are in `state` but not in the file: they were postponed, another process held the lock, or the disk
@@ -152,7 +154,8 @@ pub struct WalletFile {
 }
 
 impl WalletFile {
-    fn new(path: PathBuf, envelope: Envelope, key: Option<FileKey>, keys: KeySource, state: State) -> WalletFile {
+    fn new(path: PathBuf, envelope: Envelope, key: Option<FileKey>, contents: Contents) -> WalletFile {
+        let Contents { keys, state, current_address } = contents;
         WalletFile {
             path,
             stamp: envelope.stamp(),
@@ -160,6 +163,7 @@ impl WalletFile {
             key,
             keys,
             state,
+            current_address,
             network: None,
             unwritten: ChangeSet::default(),
             held: Weak::new(),
@@ -190,21 +194,34 @@ impl WalletFile {
         let key = protection.into_key()?;
         let keys = keys.into();
         let state = State::of_new_wallet();
-        let envelope = Envelope::seal(mark, key.as_ref(), &keys, &state)?;
+        let envelope = Envelope::seal(mark, key.as_ref(), &keys, &state, None)?;
         envelope.write(&path)?;
-        Ok(WalletFile::new(path, envelope, key, keys, state))
+        Ok(WalletFile::new(path, envelope, key, Contents { keys, state, current_address: None }))
     }
 
     /// Opens the file a second time, for another thread. That needs no passphrase.
     pub fn reopen(&self) -> Result<WalletFile, FileError> {
         let envelope = Envelope::read(&self.path)?;
-        let (keys, state) = envelope.open(&self.path, self.key.as_ref())?;
-        let file = WalletFile::new(self.path.clone(), envelope, self.key.clone(), keys, self.entered(state));
+        let mut contents = envelope.open(&self.path, self.key.as_ref())?;
+        contents.state = self.entered(contents.state);
+        let file = WalletFile::new(self.path.clone(), envelope, self.key.clone(), contents);
         Ok(WalletFile { network: self.network, ..file })
     }
 
     pub fn state(&self) -> &State {
         &self.state
+    }
+
+    /// The index of the address that a plain `wallet address` has last shown. Files of earlier versions lack it.
+    pub fn current_address(&self) -> Option<u32> {
+        self.current_address
+    }
+
+    /// Marks this address as given out. Like [`WalletFile::remember`], it writes the file only if it can.
+    pub fn remember_current_address(&mut self, index: u32) {
+        self.postpone(&ChangeSet::revealed(Keychain::Receive, index.saturating_add(1)));
+        self.is_ahead |= self.current_address.replace(index) != Some(index);
+        let _ = self.try_lock().and_then(|lock| self.write_over_newest(&lock));
     }
 
     /// From here on, the state has the payments of this network only. The file keeps those of others.
@@ -327,19 +344,21 @@ impl WalletFile {
         if newest.encryption.as_ref().map(|encryption| (encryption.cost, encryption.salt)) != own {
             return Err(FileError::Resealed { path: self.path.clone() });
         }
-        let (keys, state) = newest.open(&self.path, self.key.as_ref())?;
+        let Contents { keys, state, current_address } = newest.open(&self.path, self.key.as_ref())?;
         if keys != self.keys {
             return Err(FileError::Replaced { path: self.path.clone() });
         }
 
         self.stamp = newest.stamp();
         self.state = self.entered(state);
+        self.current_address = current_address;
         self.is_ahead = self.state.apply(&self.unwritten);
         Ok(())
     }
 
     fn write(&mut self) -> Result<(), FileError> {
-        let envelope = Envelope::seal(self.mark.clone(), self.key.as_ref(), &self.keys, &self.state)?;
+        let envelope =
+            Envelope::seal(self.mark.clone(), self.key.as_ref(), &self.keys, &self.state, self.current_address)?;
         let stamp = envelope.stamp();
         // The new file may be there, although the system has reported an error afterwards.
         envelope.write(&self.path).or_else(|error| if stamp.matches(&self.path) { Ok(()) } else { Err(error) })?;
@@ -434,8 +453,14 @@ impl Envelope {
         Ok(envelope)
     }
 
-    pub fn seal(mark: Mark, key: Option<&FileKey>, keys: &KeySource, state: &State) -> Result<Envelope, FileError> {
-        let mut contents = encode(keys, state);
+    pub fn seal(
+        mark: Mark,
+        key: Option<&FileKey>,
+        keys: &KeySource,
+        state: &State,
+        current_address: Option<u32>,
+    ) -> Result<Envelope, FileError> {
+        let mut contents = encode(keys, state, current_address);
         let mut envelope = Envelope {
             format: FORMAT.to_owned(),
             version: VERSION,
@@ -525,7 +550,11 @@ fn not_readable(error: &serde_json::Error) -> String {
 }
 
 /// The encrypted part.
-type Contents = (KeySource, State);
+pub(super) struct Contents {
+    keys: KeySource,
+    state: State,
+    current_address: Option<u32>,
+}
 
 #[derive(Serialize, Deserialize)]
 struct ContentsJson<'a> {
@@ -536,15 +565,17 @@ struct ContentsJson<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     xpub: Option<String>,
     state: Cow<'a, State>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    current_address: Option<u32>,
 }
 
-fn encode(keys: &KeySource, state: &State) -> SecretBytes {
+fn encode(keys: &KeySource, state: &State, current_address: Option<u32>) -> SecretBytes {
     let (words, extension, xpub) = match keys {
         KeySource::Backup(Backup { words, extension }) => (Some(words.reveal()), Some(extension.clone()), None),
         KeySource::Watched(key) => (None, None, Some(key.to_string())),
     };
     let extension = extension.filter(|extension| !extension.is_empty());
-    let json = ContentsJson { words, extension, xpub, state: Cow::Borrowed(state) };
+    let json = ContentsJson { words, extension, xpub, state: Cow::Borrowed(state), current_address };
 
     // A text that grows is moved in memory, and leaves copies of the words behind. Room that stays unused costs nothing.
     let mut bytes = SecretBytes::with_capacity(MAX_FILE_BYTES / 2);
@@ -553,7 +584,7 @@ fn encode(keys: &KeySource, state: &State) -> SecretBytes {
 }
 
 fn decode(bytes: &[u8]) -> Option<Contents> {
-    let ContentsJson { words, extension, xpub, state } = serde_json::from_slice(bytes).ok()?;
+    let ContentsJson { words, extension, xpub, state, current_address } = serde_json::from_slice(bytes).ok()?;
     let keys = match (words, xpub) {
         (Some(words), None) => {
             KeySource::Backup(Backup { words: Words::parse(&words).ok()?, extension: extension.unwrap_or_default() })
@@ -561,7 +592,7 @@ fn decode(bytes: &[u8]) -> Option<Contents> {
         (None, Some(key)) => KeySource::Watched(key.parse().ok()?),
         _ => return None,
     };
-    Some((keys, state.into_owned()))
+    Some(Contents { keys, state: state.into_owned(), current_address })
 }
 
 const KEY_SIZE: usize = 32;

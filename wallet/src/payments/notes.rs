@@ -41,20 +41,28 @@ pub(super) fn pass_on_notes(state: &State, own: &Addresses, old: &Transaction, n
         changes.merge(ChangeSet::label_transaction(new_txid, Some(label.clone())));
     }
 
-    let successors = |coin: &OutPoint| -> Vec<OutPoint> {
-        let output = usize::try_from(coin.index).ok().and_then(|index| old.outputs.get(index));
-        let same = (0..).zip(&new.outputs).filter(|(_, new)| Some(new.lock) == output.map(|old| old.lock));
-        same.map(|(index, _)| OutPoint { txid: new_txid, index }).collect()
-    };
-    for coin in state.frozen.iter().filter(|coin| coin.txid == old_txid).flat_map(successors) {
-        changes.merge(ChangeSet::freeze(coin, true));
-    }
-    for (labelled, label) in state.coin_labels.iter().filter(|(coin, _)| coin.txid == old_txid) {
-        for coin in successors(labelled) {
-            changes.merge(ChangeSet::label_coin(coin, Some(label.clone())));
+    for (index, output) in (0..).zip(&old.outputs) {
+        let coin = OutPoint { txid: old_txid, index };
+        let successors = || indices_of(new, output.lock).into_iter().map(|index| OutPoint { txid: new_txid, index });
+        if state.frozen.contains(&coin) {
+            changes.frozen.extend(successors().map(|successor| (successor, true)));
+        }
+
+        let Some(label) = state.coin_labels.get(&coin) else { continue };
+        // Several outputs to one address keep their own labels, unless their number has changed.
+        let siblings = indices_of(old, output.lock);
+        let has_same_count = siblings.len() == successors().len();
+        for (rank, successor) in successors().enumerate() {
+            if !has_same_count || siblings[rank] == index {
+                changes.coin_labels.insert(successor, Some(label.clone()));
+            }
         }
     }
     changes
+}
+
+fn indices_of(transaction: &Transaction, lock: LockHash) -> Vec<u32> {
+    (0..).zip(&transaction.outputs).filter(|(_, output)| output.lock == lock).map(|(index, _)| index).collect()
 }
 
 /// Remembers a payment that has a label or a frozen coin, so that both can move to its replacement. A confirmed one can be replaced after a

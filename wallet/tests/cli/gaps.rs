@@ -73,7 +73,8 @@ fn a_payment_that_never_confirmed_closes_no_gap() {
     let short = restore(&home, &node, "short", &[]);
     assert!(short.stderr.contains("note: no payment to this wallet was found"), "{short:?}");
     assert_eq!(confirmed(&home, "short"), 0);
-    assert_eq!(restore(&home, &node, "far", &["--gap", "22"]).stderr, "");
+    let far = restore(&home, &node, "far", &["--gap", "22"]).stderr;
+    assert!(far.starts_with("warning: this address was given out before") && far.lines().count() == 1, "{far}");
     assert_eq!(confirmed(&home, "far"), 50 * TALLY);
     restore(&home, &node, "odd", &["--gap", "19"]).fails_with(2, "19 is not in 20..=100000");
 }

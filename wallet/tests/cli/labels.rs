@@ -121,3 +121,58 @@ fn a_table_pays_everybody_or_nobody() {
     run(&home, "alice", &["send", "--from-csv", "wages.csv", "--yes"]);
     assert!(home.run(&["--wallet", "alice", "labels", "export"]).stdout.contains("\"Rent, Power\""));
 }
+
+#[test]
+fn a_table_renames_no_earlier_payment() {
+    let (home, node, alice, bob) = two_wallets("months");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let pay_table = |month: &str| {
+        fs::write(home.path("wages.csv"), format!("address,amount,description\n{bob},1,{month}\n")).unwrap();
+        run(&home, "alice", &["send", "--from-csv", "wages.csv", "--yes"]);
+        node.mine();
+    };
+    let pay = || {
+        run(&home, "alice", &["send", &bob, "1", "--yes"]);
+        node.mine();
+    };
+
+    pay();
+    pay_table("May");
+    // Like a table of a released version, this payment has only the label of its address.
+    pay();
+    assert_eq!(json!(names(&home, "alice")), json!(["May", "May", null, null]));
+
+    pay_table("June");
+    assert_eq!(json!(names(&home, "alice")), json!(["June", "May", "May", null, null]));
+    let dump = run(&home, "alice", &["dump"]);
+    assert!(dump.as_array().unwrap().iter().rev().map(|row| &row["label"]).eq(&names(&home, "alice")));
+    assert!(home.run(&["-w", "alice", "labels", "export"]).stdout.contains(&format!("{bob}\",\"label\":\"June\"")));
+}
+
+#[test]
+fn each_row_keeps_its_text_after_a_bump() {
+    let (home, node, alice, bob) = two_wallets("rows");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    fs::write(home.path("bills.csv"), format!("{bob},2,Rent\n{bob},1,Power\n{bob},1,Water\n")).unwrap();
+
+    let sent = run(&home, "alice", &["send", "--from-csv", "bills.csv", "--yes"]);
+    let bumped = run(&home, "alice", &["bump", sent["txid"].as_str().unwrap(), "--fee-rate", "3", "--yes"]);
+    let shown = run(&home, "alice", &["transaction", bumped["txid"].as_str().unwrap()]);
+
+    let paid = shown["outputs"].as_array().unwrap().iter().filter(|output| output["address"] == bob);
+    let paid = Value::from_iter(paid.map(|output| json!([output["value"], output["label"]])));
+    assert_eq!(paid, json!([[TALLY, "Power"], [TALLY, "Water"], [2 * TALLY, "Rent"]]));
+}
+
+#[test]
+fn a_request_renames_no_earlier_payment() {
+    let (home, node, alice, bob) = two_wallets("rent");
+    node.pay(&bob, 10 * TALLY, Some(40), false);
+
+    for month in ["May", "June"] {
+        run(&home, "alice", &["receive", "--address", &alice, "--label", month]);
+        run(&home, "bob", &["send", &alice, "1", "--yes"]);
+        node.mine();
+    }
+    assert_eq!(names(&home, "alice"), ["June", "May"]);
+}

@@ -22,6 +22,7 @@ mod policies;
 mod printed;
 mod records;
 mod replacing;
+mod requests;
 mod run;
 mod safety;
 mod saved;

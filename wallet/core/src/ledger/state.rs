@@ -296,7 +296,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// The address after the last paid one: what `wallet address` shows.
+    /// The address after the last paid one.
     pub fn next_unused(self) -> u32 {
         self.used
     }

@@ -298,7 +298,7 @@ fn a_passphrase_sealed_as_it_was_typed_opens() {
     for (then, now) in cases {
         let key = FileKey::derive(CHEAP, Hex::random().unwrap(), then).unwrap();
         let (keys, state) = (KeySource::from(words()), State::of_new_wallet());
-        let envelope = Envelope::seal(mark(), Some(&key), &keys, &state).unwrap();
+        let envelope = Envelope::seal(mark(), Some(&key), &keys, &state, None).unwrap();
         envelope.write(&path).unwrap();
         let mut file = open(&path, Some(now)).unwrap();
         // The file can still be written, and read again.

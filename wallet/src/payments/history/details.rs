@@ -1,4 +1,4 @@
-//! The label, the recipients and the memo of a payment. The ledger lacks them, so the cache keeps them once a node has
+//! The recipients and the memo of a payment. The ledger lacks them, so the cache keeps them once a node has
 //! shown the transaction.
 
 use std::collections::BTreeSet;
@@ -10,27 +10,11 @@ use tally_primitives::transaction::OutPoint;
 use crate::events::ProgressEvent;
 use crate::keys::Keychain;
 use crate::ledger::{Entry, readable};
-use crate::payments::lists::few;
 use crate::payments::{SyncedState, Wallet};
 use crate::sources::{Nodes, known};
 
-/// More names would push the rest of the line out of sight.
-const MAX_NAMES: usize = 3;
-
 /// A node reads a whole block for each transaction. Above this number of transactions, the wallet reports the delay.
 const MANY: usize = 500;
-
-/// Whether the label of a payment depends on the transaction itself. Without any labels no transaction need be read.
-pub fn needs_details(wallet: &Wallet, entry: &Entry) -> bool {
-    let state = wallet.file.state();
-    let first = OutPoint { txid: entry.txid, index: 0 };
-    let last = OutPoint { txid: entry.txid, index: u32::MAX };
-    let has_labelled_output = || state.coin_labels.range(first..=last).next().is_some();
-
-    let has_any_labels = !state.address_labels.is_empty() || !state.coin_labels.is_empty();
-    let may_pay_labelled = entry.is_ours && has_any_labels;
-    !state.transaction_labels.contains_key(&entry.txid) && (may_pay_labelled || has_labelled_output())
-}
 
 /// Reads the transactions of these payments, unless they are in the cache. Some stay unknown, because pruned nodes keep only the newest blocks.
 pub fn read_details(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes, entries: &[&Entry]) {
@@ -61,22 +45,6 @@ pub fn read_details(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes
     wallet.save_cache(&synced.snapshot);
 }
 
-/// The label of a payment, or else the labels of its recipients. The labels of the coins that it spends do not matter.
-pub fn label_of(wallet: &Wallet, entry: &Entry) -> Option<String> {
-    let state = wallet.file.state();
-    if let Some(label) = state.transaction_labels.get(&entry.txid) {
-        return Some(label.to_string());
-    }
-
-    let mut names: Vec<String> = Vec::new();
-    for (coin, lock) in paid_by(wallet, entry) {
-        let label = coin.and_then(|coin| state.coin_labels.get(&coin)).or_else(|| state.address_labels.get(&lock));
-        let name = label.map(ToString::to_string);
-        names.extend(name.filter(|name| !names.contains(name)));
-    }
-    (!names.is_empty()).then(|| few(&names, MAX_NAMES))
-}
-
 /// Empty if the recipients are not known.
 pub fn recipients_of(wallet: &Wallet, entry: &Entry) -> Vec<Address> {
     let mut locks: Vec<LockHash> = paid_by(wallet, entry).into_iter().map(|(_, lock)| lock).collect();
@@ -93,7 +61,7 @@ pub fn memo_of(wallet: &Wallet, txid: &Txid) -> Option<String> {
 }
 
 /// The outputs that matter: in a payment from this wallet those that are not change, in a payment from others those to this wallet.
-fn paid_by(wallet: &Wallet, entry: &Entry) -> Vec<(Option<OutPoint>, LockHash)> {
+pub(super) fn paid_by(wallet: &Wallet, entry: &Entry) -> Vec<(Option<OutPoint>, LockHash)> {
     let Some(details) = wallet.chain.cache.details(&entry.txid) else {
         // In a payment from others each address of the wallet was paid.
         let paths = entry.paths.iter().filter(|_| !entry.is_ours);

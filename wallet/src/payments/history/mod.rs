@@ -3,12 +3,14 @@
 //! | file | what |
 //! |---|---|
 //! | `entries` | the list, with the transactions that no node has |
-//! | `details` | the label, the recipients and the memo of an entry |
+//! | `details` | the recipients and the memo of an entry |
+//! | `labels` | what an entry is called |
 //! | `payers` | who has paid the wallet |
 //! | `rewards` | which entries are block rewards |
 
 mod details;
 mod entries;
+mod labels;
 mod payers;
 mod rewards;
 
@@ -22,9 +24,10 @@ use crate::orders::OrderId;
 use crate::policies::UnixTime;
 use crate::sources::{Nodes, NodesError};
 
-pub use details::{label_of, memo_of, needs_details, read_details, recipients_of};
+pub use details::{memo_of, read_details, recipients_of};
 pub use entries::payees_of;
 pub(super) use entries::{Payees, list_entries, notes_of_ended};
+pub use labels::{Labels, join_rows, needs_details, relabel_addresses};
 pub use payers::find_payers;
 pub use rewards::find_rewards;
 

@@ -70,21 +70,47 @@ impl Wallet {
 
 /// Giving out addresses.
 impl Wallet {
-    /// The first address that was never paid. It stays the same until somebody pays it.
-    pub fn unused_address(&mut self) -> Result<Address> {
+    /// The address for payers without a label. It stays the same until it is paid or gets a label, and the next one was
+    /// never shown before. A restored wallet always finds it.
+    pub fn current_address(&mut self) -> Result<Address> {
+        // If possible under the lock, so that no other process gives out the same one.
+        let _lock = self.file.try_lock();
+        self.file.refresh()?;
+        self.derive_to(0)?;
+
         let keychain = self.file.state().rows.receive;
-        let index = match keychain.next_unused() {
-            near if near < self.reach(Keychain::Receive) => near,
-            // Payments that were lost have moved the keychain on. An earlier address will do.
-            far => self.unpaid(Keychain::Receive).unwrap_or(far),
+        let reach = self.reach(Keychain::Receive);
+        let paid = self.paid();
+        // Without a node, the wallet may only know which address was the last to be paid.
+        let may_be_paid = |index: u32| match self.chain.ledger.blocks.is_empty() {
+            true => index < keychain.used,
+            false => index + 1 == keychain.used,
         };
-        let address = self.address_to_show(index)?;
-        self.file.remember(&ChangeSet::revealed(Keychain::Receive, index.saturating_add(1)));
-        Ok(address)
+
+        let shown = self.file.current_address().unwrap_or(keychain.next_unused());
+        let free = [shown]
+            .into_iter()
+            .chain(keychain.next_new()..reach)
+            .filter(|index| *index < reach && !may_be_paid(*index))
+            .map(|index| KeyPath { keychain: Keychain::Receive, index })
+            .find(|path| !paid.contains(path) && !self.has_label(*path));
+
+        let Some(path) = free else {
+            self.events.emit(WalletEvent::AddressReused);
+            return self.address_at(self.path_to_reuse(Keychain::Receive));
+        };
+        self.file.remember_current_address(path.index);
+        self.address_at(path)
     }
 
-    /// The first unpaid address with this label: a request that is shown again stays the same.
-    pub fn address_called(&self, label: &Label) -> Option<Address> {
+    /// The first unpaid address with this label, so that a request can be shown again. For a new label, it is a new one.
+    pub fn address_for(&mut self, label: &Label) -> Result<Address> {
+        let _lock = self.lock()?;
+        self.derive_to(0)?;
+        self.address_called(label).map_or_else(|| self.new_address(Some(label)), Ok)
+    }
+
+    fn address_called(&self, label: &Label) -> Option<Address> {
         let paid = self.paid();
         let labels = self.file.state().address_labels.iter();
         let asked = labels.filter(|(_, known)| *known == label).filter_map(|(lock, _)| {
@@ -96,7 +122,7 @@ impl Wallet {
 
     /// The lock for a payment from this wallet to itself. It was never shown before. Storing the payment, or
     /// [`Wallet::mark_given_out`], marks it as given out. If a wallet restored from the words would not look that far,
-    /// it is an older address that was never paid.
+    /// it is an older address.
     pub fn own_lock(&mut self) -> Result<LockHash> {
         Ok(self.chain.addresses.lock(self.own_path(Keychain::Receive))?)
     }
@@ -118,12 +144,23 @@ impl Wallet {
     }
 
     /// An address that was never shown before.
-    pub fn new_address(&mut self) -> Result<Address> {
+    pub fn new_address(&mut self, label: Option<&Label>) -> Result<Address> {
         // Under the lock, so that two processes never give out the same one.
         let lock = self.lock()?;
-        let index = self.file.state().rows.receive.next_new();
-        let address = self.address_to_show(index)?;
-        self.file.update_locked(&lock, &ChangeSet::revealed(Keychain::Receive, index.saturating_add(1)))?;
+
+        // Imported labels show which addresses another copy of the wallet has given out.
+        let mut path = KeyPath { keychain: Keychain::Receive, index: self.file.state().rows.receive.next_new() };
+        while self.file.state().address_labels.contains_key(&self.chain.addresses.lock(path)?) {
+            path.index += 1;
+        }
+        if path.index >= self.reach(Keychain::Receive) {
+            self.events.emit(WalletEvent::AddressBeyondGap);
+        }
+
+        let address = self.address_at(path)?;
+        let mut changes = ChangeSet::revealed(Keychain::Receive, path.index.saturating_add(1));
+        changes.merge(ChangeSet::label_address(address.lock, label.cloned()));
+        self.file.update_locked(&lock, &changes)?;
         Ok(address)
     }
 
@@ -135,13 +172,6 @@ impl Wallet {
     /// who can still replace their payment, the change goes to another kind of address.
     pub fn lock_back(&mut self, snapshot: &Snapshot, spent: &[OwnedCoin]) -> Result<LockHash> {
         if spent.iter().all(|coin| snapshot.is_safe(coin)) { self.change_lock() } else { self.own_lock() }
-    }
-
-    fn address_to_show(&mut self, index: u32) -> Result<Address> {
-        if index >= self.reach(Keychain::Receive) {
-            self.events.emit(WalletEvent::AddressBeyondGap);
-        }
-        self.address_at(KeyPath { keychain: Keychain::Receive, index })
     }
 
     /// The first index that a wallet restored from the words would not look at.
@@ -156,15 +186,26 @@ impl Wallet {
     /// The next address for payments to itself. It is always within reach of a restored wallet, even if an unconfirmed payment uses the same address.
     pub fn own_path(&self, keychain: Keychain) -> KeyPath {
         let new = self.file.state().rows[keychain].next_new();
-        let reach = self.reach(keychain);
-        let index = if new < reach { new } else { self.unpaid(keychain).unwrap_or(reach - 1) };
-        KeyPath { keychain, index }
+        self.unlabelled(keychain, new).next().unwrap_or_else(|| self.path_to_reuse(keychain))
     }
 
-    /// The first address within reach that nobody has paid.
-    fn unpaid(&self, keychain: Keychain) -> Option<u32> {
+    /// The address within reach whose reuse does the least harm. A paid one costs privacy, but one with a label would
+    /// book the payment as somebody else's.
+    fn path_to_reuse(&self, keychain: Keychain) -> KeyPath {
         let paid = self.paid();
-        (0..self.reach(keychain)).find(|index| !paid.contains(&KeyPath { keychain, index: *index }))
+        let unpaid = self.unlabelled(keychain, 0).find(|path| !paid.contains(path));
+        let last = KeyPath { keychain, index: self.reach(keychain) - 1 };
+        unpaid.or_else(|| self.unlabelled(keychain, 0).last()).unwrap_or(last)
+    }
+
+    /// The addresses within reach that have no label, from the index `first` on.
+    fn unlabelled(&self, keychain: Keychain, first: u32) -> impl Iterator<Item = KeyPath> {
+        let paths = (first..self.reach(keychain)).map(move |index| KeyPath { keychain, index });
+        paths.filter(|path| !self.has_label(*path))
+    }
+
+    fn has_label(&self, path: KeyPath) -> bool {
+        self.chain.addresses.known_lock(path).is_some_and(|lock| self.file.state().address_labels.contains_key(&lock))
     }
 
     /// Addresses that were paid: in a block, in the mempool, or by a payment that the wallet remembers.

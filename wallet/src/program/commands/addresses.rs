@@ -21,6 +21,7 @@ use terminal_size::{Width, terminal_size_of};
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
+use crate::payments::history::relabel_addresses;
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::PaymentError;
 use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
@@ -49,7 +50,7 @@ pub struct Receive {
     /// Programs print `12.50000000 TALLY`, and people paste that without quotes.
     #[arg(hide = true)]
     pub unit: Option<String>,
-    /// Label for the address, which the wallet remembers
+    /// Label for the address, which the wallet remembers. A new label gets a new address
     #[arg(long, short, value_name = "TEXT")]
     pub label: Option<Label>,
     /// Show an address that was never shown before, even if the last one is still unused
@@ -84,7 +85,7 @@ pub struct AddressesArgs {
 pub(crate) fn show_address(context: &Context, options: &AddressArgs) -> Result<Printed> {
     let mut online = context.online()?;
     learn_used(context, &mut online)?;
-    let address = if options.new { online.wallet.new_address()? } else { online.wallet.unused_address()? };
+    let address = if options.new { online.wallet.new_address(None)? } else { online.wallet.current_address()? };
     Ok(Printed::new(context, &json!({ "address": address }), address.to_string()))
 }
 
@@ -146,18 +147,20 @@ pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     if let Some(amount) = amount.filter(|amount| *amount < DUST) {
         return Err(PaymentError::Dust { amount }.into());
     }
-    let (mut wallet, address) = match &options.address {
-        Some(text) => again(context, text)?,
+    let (wallet, address) = match &options.address {
+        Some(text) => again(context, text, options.label.as_ref())?,
         None => {
             let mut online = context.online()?;
             learn_used(context, &mut online)?;
-            let address = next(&mut online.wallet, options)?;
+            let address = match &options.label {
+                label if options.new => online.wallet.new_address(label.as_ref())?,
+                Some(label) => online.wallet.address_for(label)?,
+                None => online.wallet.current_address()?,
+            };
             (online.wallet, address)
         }
     };
-    if let Some(label) = &options.label {
-        wallet.file.update(&ChangeSet::label_address(address.lock, Some(label.clone())))?;
-    }
+
     let request = PaymentRequest { address: address.clone(), amount };
     let uri = request.to_string();
     // A file or another program has no use for a picture.
@@ -190,30 +193,20 @@ fn qr_code(context: &Context, request: &PaymentRequest) -> Option<String> {
     None
 }
 
-/// The address that has this label already, or else one without a label.
-fn next(wallet: &mut Wallet, options: &Receive) -> Result<Address> {
-    let label = options.label.as_ref();
-    if let Some(address) = label.filter(|_| !options.new).and_then(|label| wallet.address_called(label)) {
-        return Ok(address);
-    }
-    let address = if options.new { wallet.new_address()? } else { wallet.unused_address()? };
-    let known = wallet.file.state().address_labels.get(&address.lock);
-    match label.is_some() && known.is_some() && known != label {
-        // Another person was asked to pay there.
-        true => Ok(wallet.new_address()?),
-        false => Ok(address),
-    }
-}
-
-fn again(context: &Context, text: &str) -> Result<(Wallet, Address)> {
-    let (OnlineWallet { mut wallet, .. }, SyncedState { snapshot, .. }) = look(context, Scope::Coins)?;
+fn again(context: &Context, text: &str, label: Option<&Label>) -> Result<(Wallet, Address)> {
+    let (OnlineWallet { mut wallet, mut nodes }, synced) = look(context, Scope::Coins)?;
     let address = context.address_in(text, &wallet.params)?;
     let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
-    if wallet.used_addresses(&snapshot).contains(&path) {
+    if wallet.used_addresses(&synced.snapshot).contains(&path) {
         context.notices.warning(
             "this address was paid before: everybody can see that both payments go to the same owner; \
              `wallet receive` shows an unused one",
         );
+    }
+
+    if let Some(label) = label {
+        let changes = relabel_addresses(&mut wallet, &synced, &mut nodes, [(address.lock, label.clone())].into());
+        wallet.file.update(&changes)?;
     }
     Ok((wallet, address))
 }

@@ -94,7 +94,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
         addresses::find_payments(context, &mut online, options.gap)?;
         wallet = online.wallet;
     }
-    let address = wallet.unused_address()?;
+    let address = wallet.current_address()?;
     let (file, network) = (&wallet.file.path, &wallet.params.name);
     let begin = format!("Created {} for {network}", file.display());
     let Some(backup) = wallet.file.keys.backup() else {
@@ -177,7 +177,7 @@ pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
             "if this wallet had payment channels, their change shows as soon as a node answers it: `wallet balance --rpc URL`",
         );
     }
-    let address = wallet.unused_address()?;
+    let address = wallet.current_address()?;
     // A restored wallet knows no other policies.
     let rests: Vec<String> = wallet.policies().map(|known| known.name.clone()).collect();
     let (file, network) = (&wallet.file.path, &wallet.params.name);

@@ -14,7 +14,7 @@ use tally_primitives::units::{Amount, Height};
 use super::{Printed, look, to_json};
 use crate::ledger::{Entry, Net, Snapshot, sum};
 use crate::payments::history::{
-    find_payers, find_rewards, label_of, memo_of, needs_details, read_details, recipients_of,
+    Labels, find_payers, find_rewards, memo_of, needs_details, read_details, recipients_of,
 };
 use crate::payments::{OnlineWallet, few};
 use crate::policies::UnixTime;
@@ -82,6 +82,7 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
     let has_payer = |entry: &&Entry| is_testnet && !entry.is_ours && !rewards.contains(&entry.txid);
     let payers = find_payers(&wallet, &mut nodes, &owners, entries.iter().copied().filter(has_payer));
 
+    let labels = Labels::new(&wallet);
     let names_in = |entry: &Entry| {
         let paid = recipients_of(&wallet, entry).into_iter().filter(|_| entry.is_ours);
         paid.filter_map(|address| owners.of(&address.lock)).map(ToString::to_string).collect()
@@ -89,7 +90,7 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
     let shown: Vec<Labelled<'_>> = entries
         .into_iter()
         .map(|entry| Labelled {
-            label: label_of(&wallet, entry),
+            label: labels.of_payment(entry),
             to: names_in(entry),
             from: payers.get(&entry.txid).map(ToString::to_string),
             is_reward: rewards.contains(&entry.txid),
@@ -167,6 +168,8 @@ pub(crate) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
     // Within a block incoming payments first: the balance never falls below zero.
     entries.sort_by_key(|(height, entry)| (*height, Reverse(entry.net.to_notches())));
     let mut balance = opening_balance(&synced.snapshot, &confirmed).ok_or(NodesError::Overflow)?;
+
+    let labels = Labels::new(&wallet);
     let mut rows = Vec::new();
     for (height, entry) in entries {
         balance = entry.net.apply_to(balance).ok_or(NodesError::Overflow)?;
@@ -177,7 +180,7 @@ pub(crate) fn dump(context: &Context, options: &DumpArgs) -> Result<Printed> {
             amount: entry.net.without_fee(entry.fee).ok_or(NodesError::Overflow)?,
             fee: entry.fee,
             balance,
-            label: label_of(&wallet, entry),
+            label: labels.of_payment(entry),
             recipients: recipients_of(&wallet, entry),
             memo: memo_of(&wallet, &entry.txid),
         });

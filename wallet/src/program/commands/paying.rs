@@ -2,12 +2,15 @@
 //!
 //! Each step needs the result of the one before, so none of them can store without consent, or broadcast without storing.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::Names;
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_process::tally::typed;
 
@@ -47,6 +50,8 @@ pub(super) struct Draft {
     /// The transaction that it speeds up or repeats. Like a replaced one, it must still be unconfirmed after the question.
     pub earlier: Option<Txid>,
     pub label: Option<Label>,
+    /// By the index of the output.
+    pub output_labels: BTreeMap<u32, Label>,
     /// What is stored together with the attempt.
     pub notes: ChangeSet,
 }
@@ -65,6 +70,7 @@ impl Draft {
             replaces: None,
             earlier: None,
             label: None,
+            output_labels: BTreeMap::new(),
             notes: ChangeSet::default(),
         }
     }
@@ -156,6 +162,9 @@ impl<'a> Session<'a> {
         let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, draft.circumstances)?;
         outgoing.notes.merge(draft.notes);
         outgoing.notes.transaction_labels.extend(draft.label.map(|label| (txid, Some(label))));
+        for (index, label) in draft.output_labels {
+            outgoing.notes.coin_labels.insert(OutPoint { txid, index }, Some(label));
+        }
 
         warn_of_drops(self.context, &self.synced, &removal, &replaced)?;
         let drops = removal.payments();

@@ -174,7 +174,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
 /// What the history says about a transaction whose block the node has deleted.
 fn show_pruned(context: &Context, wallet: &Wallet, entry: &Entry) -> Printed {
     let Entry { txid, height, time, net, fee, confirmations, .. } = *entry;
-    let label = history::label_of(wallet, entry);
+    let label = history::Labels::new(wallet).of_payment(entry);
     let recipients = history::recipients_of(wallet, entry);
 
     let mut lines = vec![format!("{net} TALLY for this wallet")];

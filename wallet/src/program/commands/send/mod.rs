@@ -90,8 +90,8 @@ pub struct Send {
     /// include the amount. Several recipients are paid in one transaction
     #[arg(value_name = "ADDRESS AMOUNT|max", required_unless_present = "from_csv")]
     pub recipients: Vec<String>,
-    /// Pay everybody in a CSV file. Its columns are address, amount and (optional) label for the address; with
-    /// headings, they may be in any order. If a line is wrong, nothing is sent. `-` is standard input
+    /// Pay everybody in a CSV file. Its columns are address, amount and (optional) label for that payment and its
+    /// address; with headings, they may be in any order. If a line is wrong, nothing is sent. `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "recipients")]
     pub from_csv: Option<PathBuf>,
     /// Label for the payment; only this wallet remembers it

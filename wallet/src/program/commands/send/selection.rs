@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::names::Names;
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::Amount;
 
 use super::Instruction;
 use super::order::UnpaidOrder;
-use crate::ledger::{ChangeSet, CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
+use crate::ledger::{CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
 use crate::orders::CoinChoice;
 use crate::payments::plan::{Payment, Request};
 use crate::payments::planner::Planner;
@@ -96,7 +96,8 @@ pub(super) fn select_coins(
         signer: spendable.signer,
         missing: spendable.missing,
         label: request.options.label.clone(),
-        notes: labels_of(&payees),
+        output_labels: output_labels(&payment, &payees),
+        notes: history::relabel_addresses(&mut online.wallet, synced, &mut online.nodes, address_labels(&payees)),
         left: left.map(|left| saturating_sum(left.into_iter().map(|(amount, _)| amount))),
         ..Draft::new(order.command(request), payment, summary.join("\n"), "Send it?")
     })
@@ -172,9 +173,20 @@ fn total_line(wallet: &Wallet, payment: &Payment, payees: &[Payee]) -> String {
     }
 }
 
-fn labels_of(payees: &[Payee]) -> ChangeSet {
-    let mut changes = ChangeSet::default();
-    // A table may pay an address for several things.
+/// Finds the output of each row of a table. The transaction has them in another order.
+fn output_labels(payment: &Payment, payees: &[Payee]) -> BTreeMap<u32, Label> {
+    let mut labels = BTreeMap::new();
+    for (payee, value) in payees.iter().zip(&payment.amounts) {
+        let Some(label) = &payee.label else { continue };
+
+        let paid = Output { value: *value, lock: payee.address.lock };
+        let found = (0..).zip(&payment.outputs).find(|(index, output)| **output == paid && !labels.contains_key(index));
+        labels.extend(found.map(|(index, _)| (index, label.clone())));
+    }
+    labels
+}
+
+fn address_labels(payees: &[Payee]) -> BTreeMap<LockHash, Label> {
     let mut labels: BTreeMap<LockHash, Vec<&str>> = BTreeMap::new();
     for (address, label) in payees.iter().filter_map(|payee| Some((&payee.address, payee.label.as_ref()?.as_str()))) {
         let known = labels.entry(address.lock).or_default();
@@ -182,10 +194,7 @@ fn labels_of(payees: &[Payee]) -> ChangeSet {
             known.push(label);
         }
     }
-    for (address, labels) in labels {
-        changes.merge(ChangeSet::label_address(address, Label::fitted(&labels.join(", "))));
-    }
-    changes
+    labels.into_iter().filter_map(|(lock, texts)| Some((lock, history::join_rows(&texts)?))).collect()
 }
 
 /// A warning for each address that was paid before. An address with a name is meant to be paid again, and gets none.
