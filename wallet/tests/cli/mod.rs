@@ -23,6 +23,7 @@ mod printed;
 mod records;
 mod replacing;
 mod requests;
+mod rewards;
 mod run;
 mod safety;
 mod saved;

@@ -323,12 +323,10 @@ impl Ledger {
         let fork = self.blocks.last().map(|block| block.height);
         let restored = self.undo.extract(|spent| spent.by.height > fork);
         self.coins.extend(restored.into_iter().map(|spent| spent.coin));
-        let lost = self.coins.extract(|coin| coin.height > fork);
+        self.coins.extract(|coin| coin.height > fork);
 
-        // A miner loses rewards every day: do not report them.
-        let rewards: BTreeSet<Txid> = lost.iter().filter(|coin| coin.coinbase).map(|coin| coin.outpoint.txid).collect();
         let end = self.transactions.partition_point(|record| record.height <= fork);
-        let gone = self.transactions.split_off(end).into_iter().filter(|record| !rewards.contains(&record.txid));
+        let gone = self.transactions.split_off(end).into_iter();
         self.reorganised.extend(gone.map(|record| (record.txid, record)));
     }
 

@@ -30,6 +30,7 @@ pub(super) use entries::{Payees, list_entries, notes_of_ended};
 pub use labels::{Labels, join_rows, needs_details, relabel_addresses};
 pub use payers::find_payers;
 pub use rewards::find_rewards;
+pub(super) use rewards::looks_like_reward;
 
 /// The confirmed transaction that has settled a finished order.
 pub fn find_settlement(

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tally_consensus::subsidy::subsidy;
 use tally_primitives::hash::Txid;
+use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 
 use crate::ledger::{Record, Snapshot};
@@ -18,9 +19,8 @@ pub fn find_rewards(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot) -> 
     let is_reward = |record: &&Record| match unspent.get(&record.txid) {
         Some(is_coinbase) => *is_coinbase,
         None if is_light => nodes.raw_transaction(&record.txid).is_ok_and(|found| found.is_coinbase()),
-        // A node would read a whole block for each spent reward. The amount is enough, because nodes do not relay
-        // payments without a fee.
-        None => record.height.is_some_and(|height| record.received >= subsidy(&wallet.params, height)),
+        // A node would read a whole block for each spent reward.
+        None => looks_like_reward(&wallet.params, record),
     };
 
     wallet
@@ -31,6 +31,11 @@ pub fn find_rewards(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot) -> 
         .filter(is_reward)
         .map(|record| record.txid)
         .collect()
+}
+
+/// The amounts are enough to tell, because nodes do not relay payments without a fee.
+pub fn looks_like_reward(params: &Params, record: &Record) -> bool {
+    may_be_reward(record) && record.height.is_some_and(|height| record.received >= subsidy(params, height))
 }
 
 /// Nobody has mined the coins of the genesis block.

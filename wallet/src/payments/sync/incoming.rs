@@ -16,6 +16,8 @@ use crate::ledger::{ChangeSet, EndedPayment, Ledger, NotedPayment, Record, Snaps
 use crate::orders::{Book, FINAL_DEPTH, Place};
 use crate::payments::chain_data::ChainData;
 use crate::payments::dates::Dates;
+use crate::payments::history::looks_like_reward;
+use crate::payments::lists::few;
 use crate::payments::lookup::{ForeignHistory, lock_of, successor_of};
 use crate::payments::notes::pass_on_notes;
 use crate::payments::{SyncedState, Wallet};
@@ -31,6 +33,11 @@ const MAX_WATCHED_BYTES: usize = 10_000;
 
 /// When a block pays the wallet, a sync asks about at most this many lost payments of the same amount.
 const MAX_RECHECKED: usize = 10;
+
+/// A miner may lose a whole chain. Of the rewards that one reorg removes, the history keeps the newest, and the warning
+/// names a few.
+const MAX_LOST_REWARDS: usize = 1_000;
+const MAX_NAMED_REWARDS: usize = 3;
 
 /// Reports payments that have left the chain or are back, and moves the owner's notes to replacements.
 pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &mut SyncedState, nodes: &mut Nodes) -> ChangeSet {
@@ -70,14 +77,19 @@ struct Incoming<'a> {
 impl Incoming<'_> {
     /// Warns once about each payment that a reorganisation took out of the chain, unless its fee bump pays it.
     fn report_vanished(&mut self, mut vanished: Vec<Record>) {
+        // A node that began with a snapshot does not know the transactions before it.
         vanished.retain(|old| {
-            !self.snapshot.is_behind && !self.is_reported(&old.txid) && self.find_bump(&old.txid).is_none()
+            !self.snapshot.is_behind && old.height > self.snapshot.gap_until && !self.is_reported(&old.txid)
         });
         if vanished.is_empty() {
             return;
         }
 
         let dates = Dates::ask(self.nodes, self.params);
+        let rewards = Vec::from_iter(vanished.extract_if(.., |old| looks_like_reward(self.params, old)));
+        self.report_lost_rewards(rewards, &dates);
+
+        vanished.retain(|old| self.find_bump(&old.txid).is_none());
         for old in vanished {
             let is_other =
                 |record: &&Record| !record.is_ours() && record.paths.iter().any(|path| old.paths.contains(path));
@@ -95,6 +107,23 @@ impl Incoming<'_> {
         }
     }
 
+    fn report_lost_rewards(&mut self, mut rewards: Vec<Record>, dates: &Dates) {
+        rewards.sort_by_key(|reward| Reverse(reward.height));
+        for reward in rewards.iter().take(MAX_LOST_REWARDS) {
+            let loss = loss_of(reward.received, dates.of(reward.height, reward.time));
+            self.changes.ended.insert(reward.txid, Some(EndedPayment { is_reorganised: true, ..loss }));
+        }
+
+        let txids = few(&Vec::from_iter(rewards.iter().map(|reward| reward.txid.to_string())), MAX_NAMED_REWARDS);
+        let amount = saturating_sum(rewards.iter().map(|reward| reward.received));
+        let loss = match rewards.len() {
+            0 => return,
+            1 => format!("the reward {txids} of {amount} TALLY is lost: a reorganisation removed its block"),
+            _ => format!("the rewards {txids}, {amount} TALLY in all, are lost: a reorganisation removed their blocks"),
+        };
+        self.changes.news.push(format!("warning: {loss}; look at `wallet history`"));
+    }
+
     /// A lost payment may come back, itself or as its fee bump.
     fn report_returned(&mut self) {
         let Incoming { state, chain, book, snapshot, .. } = *self;
@@ -109,8 +138,8 @@ impl Incoming<'_> {
         }
 
         let recent = recent_records(&chain.ledger, snapshot).filter(|_| chain.has_new_transactions());
-        let amounts: BTreeSet<Amount> =
-            recent.filter(|record| !record.is_ours()).map(|record| record.received).collect();
+        let payments = recent.filter(|record| !record.is_ours() && !looks_like_reward(self.params, record));
+        let amounts: BTreeSet<Amount> = payments.map(|record| record.received).collect();
         let mut losses = Vec::from_iter(&state.ended);
         losses.retain(|(txid, loss)| {
             loss.replaced_by.is_none() && amounts.contains(&loss.received) && !self.changes.ended.contains_key(txid)
