@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::lines;
+use tally_process::tally::commands_in;
 
 /// Where the notices of a command go. Clones share that place.
 #[derive(Clone, Debug, Default)]
@@ -30,12 +31,17 @@ impl Notices {
         self.say(format_args!("note: {}", one_line(&text.to_string())));
     }
 
-    /// Prints a text as it is, such as the summary before a question.
+    /// Prints the program's own words, with their commands as the user must type them.
     pub(super) fn say(&self, text: impl Display) {
+        self.show(commands_in(&text.to_string()));
+    }
+
+    /// Prints a text as it is, such as the summary before a question: it may quote a memo.
+    pub(super) fn show(&self, text: impl Display) {
         let text = text.to_string();
         match self.collected.borrow_mut().as_mut() {
             Some(collected) => collected.push(text),
-            None => lines::say(&text),
+            None => lines::draw(&format!("{text}\n")),
         }
     }
 

@@ -219,7 +219,7 @@ impl DumpRow {
         let addresses: Vec<String> = recipients.iter().map(Address::to_string).collect();
         let recipient = Some(few(&addresses, MAX_RECIPIENTS)).filter(|text| !text.is_empty());
         let [label, recipient, memo] =
-            [label, &recipient, memo].map(|text| text.as_deref().map(quoted).unwrap_or_default());
+            [label, &recipient, memo].map(|text| text.as_deref().map(|text| quoted(text, format)).unwrap_or_default());
         let (amount, fee, balance) = (number(amount), number(fee), number(balance));
         let cells = [time, height.to_string(), txid.to_string(), amount, fee, balance, label, recipient, memo];
         cells.join(separator(format))
@@ -239,10 +239,19 @@ fn for_spreadsheets(table: String) -> String {
 /// How formulas begin. East Asian spreadsheets also accept full-width signs.
 const FORMULA_SIGNS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
-/// A text as a CSV field (RFC 4180). If it begins like a formula, it gets an apostrophe, so that no spreadsheet computes it.
-fn quoted(text: &str) -> String {
-    let guard = if text.trim_start().starts_with(FORMULA_SIGNS) { "'" } else { "" };
-    format!("\"{guard}{}\"", text.replace('"', "\"\""))
+/// A text as a CSV field (RFC 4180). If it begins like a formula, it gets an apostrophe, so that no spreadsheet computes
+/// it. A spreadsheet that expects the other separator misses the quotation marks, so a cell may begin after that too.
+fn quoted(text: &str, format: DumpFormat) -> String {
+    let other_separator = if format == DumpFormat::SpreadsheetComma { ',' } else { ';' };
+
+    let mut guarded = String::new();
+    for cell in text.split_inclusive(other_separator) {
+        if cell.trim_start_matches(|sign: char| sign == '"' || sign.is_whitespace()).starts_with(FORMULA_SIGNS) {
+            guarded.push('\'');
+        }
+        guarded.push_str(cell);
+    }
+    format!("\"{}\"", guarded.replace('"', "\"\""))
 }
 
 #[cfg(test)]

@@ -358,7 +358,7 @@ fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
         return Err(PartialError::NotMine.into());
     }
     // Also with --yes: whatever is signed was on the screen, or is in the log of the script.
-    context.notices.say(format_args!("{}\n", seen.text()));
+    context.notices.show(format_args!("{}\n", seen.text()));
     prompt::agree("Sign it?", options.yes, "nothing was signed")?;
     if let Some(path) = &options.secret_file {
         let secret = first_line(path, &context.notices)?;

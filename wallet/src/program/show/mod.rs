@@ -20,7 +20,6 @@ use tally_primitives::hash::Txid;
 use tally_primitives::human::ShortId;
 use tally_primitives::printable;
 use tally_primitives::units::Height;
-use tally_process::tally::commands_in;
 use tally_process::testnet::{FindError, elsewhere};
 use tally_process::{lines, wrap};
 use tally_rpc::client::ClientError;
@@ -212,7 +211,7 @@ fn left_out(rows: usize) -> Option<String> {
 fn print(shown: &Shown, as_json: bool) -> Result<()> {
     let text = match as_json {
         true => printable::json(format!("{:#}", shown.json)),
-        false => printable::lines(&commands_in(&shown.lines.join("\n"))),
+        false => printable::lines(&shown.lines.join("\n")),
     };
     match writeln!(io::stdout().lock(), "{}", wrap::for_stdout(&text)) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(ShowError::Output(error)),
