@@ -144,6 +144,9 @@ impl ProgramError {
             }
             ProgramError::Id(_) => "`wallet history` lists the transactions; a whole id always works",
             ProgramError::NotOurs { .. } => "`wallet addresses` lists them",
+            ProgramError::OtherLineEnds { .. } => {
+                "a signature covers every byte: `echo` adds a line break at the end, and Windows ends lines with CR LF"
+            }
             ProgramError::Transaction { .. } => "give it in hex, or name a file that holds it",
             ProgramError::Address(AddressError::Malformed { .. }) => {
                 "copy the whole address again; one mistyped letter is enough to refuse it"

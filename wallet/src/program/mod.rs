@@ -323,6 +323,8 @@ pub enum ProgramError {
     NotOfTestnet { wallet: PathBuf, problem: String },
     #[error("{address} is not an address of this wallet")]
     NotOurs { address: Address },
+    #[error("{address} signed the same text, but with other line ends or in another encoding")]
+    OtherLineEnds { address: Address },
     #[error("this is not a transaction: {source}")]
     Transaction { source: DecodeError },
     /// The owner answered no. `undone` says what did not happen.

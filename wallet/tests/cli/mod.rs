@@ -12,6 +12,7 @@ mod keys;
 mod labels;
 mod mail;
 mod mempool;
+mod messages;
 mod mishaps;
 mod names;
 mod neighbours;

@@ -1,9 +1,9 @@
-//! Requests, labels, history and signed messages.
+//! Requests, labels and history.
 
 use serde_json::{Value, json};
 
 use super::node::MockNode;
-use super::run::{Home, finish, two_wallets};
+use super::run::{Home, two_wallets};
 
 const TALLY: u64 = 100_000_000;
 
@@ -20,12 +20,14 @@ fn run(home: &Home, arguments: &[&str]) -> Value {
 
 #[test]
 fn a_request_has_an_address_amount_and_label() {
-    let (home, node, alice, _) = home();
+    let (home, node, ..) = home();
     let request = run(&home, &["receive", "12.5", "--label", "rent of May"]);
+    let alice = request["address"].as_str().unwrap().to_owned();
     let uri = format!("tallystick:{alice}?amount=12.50000000");
     assert_eq!(request, json!({"address": alice, "amount": 1_250_000_000, "label": "rent of May", "uri": uri}));
     // No QR code is written to a file.
-    assert_eq!(home.run(&["--wallet", "alice", "receive"]).stdout, format!("{alice}\nLabel   rent of May\n"));
+    let text = home.run(&["--wallet", "alice", "receive", "--label", "rent of May"]).stdout;
+    assert_eq!(text, format!("{alice}\nLabel   rent of May\n"));
     // Another request keeps its own label.
     let other = run(&home, &["receive", "3", "--label", "the bicycle"]);
     assert_ne!(other["address"], alice);
@@ -167,22 +169,6 @@ fn spreadsheets_get_dates_and_numbers_of_their_language() {
     );
     assert_eq!(dump("spreadsheet"), point);
     assert_eq!(dump("spreadsheet-comma"), point.replace(',', ";").replace('.', ","));
-}
-
-#[test]
-fn a_message_is_signed_here_and_verified_anywhere() {
-    let (home, _node, alice, bob) = home();
-    let signed = run(&home, &["sign-message", &alice, "I live here"]);
-    let signature = signed["signature"].as_str().unwrap();
-    let elsewhere = Home::new();
-    let verify =
-        |address: &str, message: &str| elsewhere.run(&["verify-message", address, message, signature, "--json"]);
-    assert_eq!(verify(&alice, "I live here").json(), json!({"address": alice, "valid": true}));
-    verify(&alice, "I live there").fails_with(1, "did not sign this message");
-    verify(&bob, "I live here").fails_with(1, "the signature is from");
-    let mut from_input = elsewhere.command(&["verify-message", &alice, "-", signature]);
-    assert_eq!(finish(from_input.stdin(std::process::Stdio::piped()), "I live here").code, 0);
-    home.run(&["--wallet", "alice", "sign-message", &bob, "x"]).fails_with(2, "is not an address of this wallet");
 }
 
 #[test]

@@ -61,13 +61,29 @@ impl Wallet {
     pub fn recognise(&mut self, partial: &PartialTransaction) -> Result<BTreeMap<PublicKey, OwnKey>, KeysError> {
         let single = |input: &&PartialInput| matches!(input.policy, SpendingPolicy::Key(_));
         let locks: Vec<LockHash> = partial.inputs.iter().filter(single).map(|input| input.spent.lock).collect();
+        self.look_ahead_for(&locks)?;
+        self.own_keys(&partial.keys())
+    }
+
+    /// The wallet's key for the address of a single key. It looks as far as [`Wallet::recognise`] does.
+    pub fn key_of(&mut self, lock: LockHash) -> Result<Option<OwnKey>, KeysError> {
+        self.look_ahead_for(&[lock])?;
+        if let Some(path) = self.chain.addresses.path_of(&lock) {
+            return Ok(Some(OwnKey::Address(path)));
+        }
+
+        let found = self.policy_keys_in_reach().find(|(_, key)| SpendingPolicy::Key(*key).hash() == lock);
+        Ok(found.map(|(index, _)| OwnKey::Policy(index)))
+    }
+
+    fn look_ahead_for(&mut self, locks: &[LockHash]) -> Result<(), KeysError> {
         if !locks.is_empty() {
             self.derive_to(LOOK_AHEAD)?;
-            if locks.iter().any(|lock| !self.is_mine(lock)) {
-                self.derive_to(LOOK_FAR)?;
-            }
         }
-        self.own_keys(&partial.keys())
+        if locks.iter().any(|lock| !self.is_mine(lock)) {
+            self.derive_to(LOOK_FAR)?;
+        }
+        Ok(())
     }
 
     pub fn secret_key(&self, key: OwnKey) -> Result<SecretKey, KeysError> {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use tally_primitives::text::{self, BYTE_ORDER_MARK};
 
 use super::Printed;
 use crate::files::replace::read_limited;
@@ -36,17 +37,34 @@ const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 pub(crate) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> {
     let mut wallet = context.open()?;
     let address = context.address_in(&options.address, &wallet.params)?;
-    let path = wallet.path_of(&address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
-    let key = wallet.account.secret_key(path)?;
+    let own = wallet.key_of(address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
+    let key = wallet.secret_key(own)?;
     let signature = messages::sign(&key, &bytes_of(&options.message)?);
     Ok(Printed::new(context, &json!({ "address": address, "signature": signature }), &signature))
 }
 
 pub(crate) fn verify(context: &Context, options: &VerifyMessage) -> Result<Printed> {
     let address = context.request_in(options.address.trim())?.address;
-    messages::verify(&address, &bytes_of(&options.message)?, &options.signature)?;
+    let message = bytes_of(&options.message)?;
+
+    let verify = |message: &[u8]| messages::verify(&address, message, &options.signature);
+    if let Err(error) = verify(&message) {
+        let is_same_text = saved_forms(&message).iter().any(|form| verify(form.as_bytes()).is_ok());
+        return Err(if is_same_text { ProgramError::OtherLineEnds { address } } else { error.into() });
+    }
+
     let text = format!("The owner of {address} signed this message.");
     Ok(Printed::new(context, &json!({ "address": address, "valid": true }), text))
+}
+
+/// The same text as other editors and shells would pass it on.
+fn saved_forms(message: &[u8]) -> Vec<String> {
+    let Ok(text) = text::decode(message) else { return Vec::new() };
+    let bare = text.trim_end_matches('\n');
+
+    let endings = [text.clone(), bare.to_owned(), format!("{bare}\n")];
+    let line_ends = endings.into_iter().flat_map(|text| [text.replace('\n', "\r\n"), text]);
+    line_ends.flat_map(|text| [format!("{BYTE_ORDER_MARK}{text}"), text]).collect()
 }
 
 fn bytes_of(message: &str) -> Result<Vec<u8>> {
