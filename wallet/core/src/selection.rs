@@ -95,7 +95,7 @@ pub enum SelectionError {
         available: Amount,
         /// The part of `available` in coins that are worth less than their own fee.
         too_small: Amount,
-        /// Added later by `WalletError::with_frozen` in the wallet, because frozen coins are not candidates.
+        /// Zero unless the caller sets it, because frozen coins are not candidates.
         frozen: Amount,
     },
     #[error("the transaction needs so many small coins that it would have {size} bytes; nodes relay up to {max}{}", enough_for(*most))]

@@ -185,7 +185,7 @@ impl OnlineWallet {
             ..Request::all_to(to, pricing.usual().rate, FeeLimit::UpTo(DEFAULT_MAX_FEE))
         };
         let planned = pricing.plan(&mut self.nodes, &request, &coins);
-        let priced = planned.map_err(|error| error.with_frozen(self.wallet.withheld(snapshot).frozen))?;
+        let priced = planned.map_err(|error| error.with_withheld(self.wallet.withheld(snapshot)))?;
 
         if let Some(held_back) = priced.held_back(&mut self.nodes) {
             self.wallet.events.emit(WalletEvent::FundingHeldBack(held_back));

@@ -8,8 +8,8 @@ use tally_primitives::units::{Amount, Height};
 
 use super::partial::PartialError;
 use super::plan::{OtherKeys, key_input};
-use super::{OwnKey, Result, SyncedState, Wallet, WalletError};
-use crate::ledger::{CoinError, CoinStatus, OwnedCoin, Snapshot, Withheld, sum};
+use super::{OwnKey, Result, SyncedState, Wallet, WalletError, WithheldCoins};
+use crate::ledger::{CoinError, CoinStatus, OwnedCoin, Snapshot, sum};
 use crate::policies::{AtHand, Condition, PolicyUseError, Way, keys_of, short_text, ways};
 use crate::sources::Nodes;
 
@@ -19,7 +19,7 @@ pub struct Funds {
     /// Coins that nodes and owner allow to be spent. Their own policy may still forbid it.
     pub coins: Vec<OwnedCoin>,
     /// Coins of the same owner or policy that may not be spent now.
-    pub withheld: Withheld,
+    pub withheld: WithheldCoins,
 }
 
 impl Funds {
@@ -43,19 +43,17 @@ impl Funds {
         let is_promised = |outpoint: &OutPoint| reserved.get(outpoint).is_some_and(|by| !replaced.contains(by));
 
         let mut coins = Vec::new();
-        let mut withheld = Vec::new();
-        let mut waiting = Vec::new();
+        let mut withheld = WithheldCoins::default();
         for coin in found {
             match coin.status(height, wallet.params.coinbase_maturity) {
                 CoinStatus::Confirmed if is_promised(&coin.outpoint) => {}
-                CoinStatus::Confirmed if frozen.contains(&coin.outpoint) => withheld.push(coin),
+                CoinStatus::Confirmed if frozen.contains(&coin.outpoint) => withheld.add_frozen(&coin),
                 CoinStatus::Confirmed => coins.push(coin),
                 CoinStatus::Spent { by } if replaced.contains(&by) && coin.height.is_some() => coins.push(coin),
-                CoinStatus::Spent { .. } => {}
-                CoinStatus::Pending | CoinStatus::Immature { .. } => waiting.push(coin),
+                status => withheld.add_waiting(&coin, status),
             }
         }
-        Ok(Funds { height, coins, withheld: Withheld { frozen: sum(&withheld), waiting: sum(&waiting) } })
+        Ok(Funds { height, coins, withheld })
     }
 }
 
@@ -67,7 +65,7 @@ pub struct SpendableCoins {
     /// The coins that can be spent in the next block.
     pub coins: Vec<OwnedCoin>,
     /// The others, which cannot be spent now.
-    pub withheld: Withheld,
+    pub withheld: WithheldCoins,
     /// The size of an input that spends one of the coins.
     pub input_size: usize,
     /// The lock that receives the change: the policy, unless the change would have to wait there again.
@@ -128,8 +126,7 @@ impl SpendableCoins {
         let ways = if missing.is_none() { alone } else { others };
         let Funds { height: tip, coins, mut withheld } = Funds::of_policy(wallet, synced, nodes, &policy, replaced)?;
         let (way, open) = best_way(&policy, ways, &coins, tip.next())?;
-        let locked = sum(&coins).checked_sub(sum(&open)).unwrap_or_default();
-        withheld.waiting = withheld.waiting.checked_add(locked).unwrap_or(withheld.waiting);
+        withheld.locked = sum(&coins).checked_sub(sum(&open)).unwrap_or_default();
 
         let is_relative = |condition: &Condition| matches!(condition, Condition::BlocksAfterCoin(_));
         // Whether a new coin would have to wait.

@@ -8,6 +8,7 @@ use super::lists::list_txids;
 use super::partial::PartialError;
 use super::plan::{PaymentError, most_recipients};
 use super::selection::SelectionError;
+use super::withheld::WithheldCoins;
 use crate::files::network::NetworkError;
 use crate::files::state_file::StateFileError;
 use crate::files::wallet_file::FileError;
@@ -67,6 +68,8 @@ pub enum WalletError {
     #[error(transparent)]
     Payment(#[from] PaymentError),
     #[error(transparent)]
+    NotEnough(Shortfall),
+    #[error(transparent)]
     Policy(#[from] PolicyUseError),
     #[error(transparent)]
     Partial(#[from] PartialError),
@@ -78,6 +81,18 @@ pub enum WalletError {
     Coin(#[from] CoinError),
     #[error("this wallet has no coin {coin}")]
     NoSuchCoin { coin: OutPoint },
+}
+
+/// "Not enough funds", with the coins that coin selection never sees.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{source}{}", describe_more(withheld))]
+pub struct Shortfall {
+    pub source: SelectionError,
+    pub withheld: WithheldCoins,
+}
+
+fn describe_more(withheld: &WithheldCoins) -> String {
+    withheld.sums().map(|sum| format!("; {} TALLY more are {}", sum.amount, sum.reason)).collect()
 }
 
 /// What finishes an attempt that has got no answer.
@@ -105,6 +120,7 @@ impl WalletError {
     pub fn selection(&self) -> Option<&SelectionError> {
         match self {
             WalletError::Payment(PaymentError::Selection(error)) => Some(error),
+            WalletError::NotEnough(shortfall) => Some(&shortfall.source),
             _ => None,
         }
     }
@@ -135,14 +151,12 @@ impl WalletError {
         }
     }
 
-    /// Adds to "not enough funds" how much the owner has frozen. Coin selection never sees frozen coins.
-    pub fn with_frozen(mut self, sum: Amount) -> WalletError {
-        if let WalletError::Payment(error) = &mut self
-            && let PaymentError::Selection(SelectionError::NotEnough { frozen, .. }) = error
-        {
-            *frozen = sum;
+    /// Adds to "not enough funds" which coins cannot be spent now.
+    pub fn with_withheld(self, withheld: WithheldCoins) -> WalletError {
+        match self.selection().filter(|_| self.lacks_funds()) {
+            Some(source) => WalletError::NotEnough(Shortfall { source: source.clone(), withheld }),
+            None => self,
         }
-        self
     }
 }
 
@@ -176,7 +190,7 @@ pub enum WaitingError {
     FastEnough { txid: Txid, rate: FeeRate, wanted: FeeRate },
     /// Change and other coins are not enough for a higher fee. The recipient's amount would be: see `--from-payment`.
     #[error(transparent)]
-    NotEnough(PaymentError),
+    NotEnough(Shortfall),
     #[error("the fee of {txid} is unknown, because light mode cannot see the coins that others have spent in it")]
     UnknownFee { txid: Txid },
     #[error("no node accepts a replacement at {wanted}; it must pay {least}")]

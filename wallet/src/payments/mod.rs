@@ -14,7 +14,7 @@
 //! | modules | what |
 //! |---|---|
 //! | [`payment_request`], [`partial`], [`dates`] | payment links; partially signed transactions; the dates of blocks |
-//! | `lists`, `error` | lists in messages; [`WalletError`] |
+//! | `lists`, `withheld`, `error` | lists in messages; coins that cannot be spent now; [`WalletError`] |
 //! | `chain_data` | `ChainData`, and the scan that fills it |
 //! | `wallet` | [`Wallet`] |
 //! | `lookup` | asks a node about transactions that the ledger lacks, such as double spends |
@@ -47,6 +47,7 @@ mod sync;
 mod synced_state;
 pub mod unconfirmed;
 mod wallet;
+mod withheld;
 
 pub use coins::{Funds, SpendableCoins, why_not_spendable};
 pub use error::{NextStep, Result, WaitingError, WalletError};
@@ -56,3 +57,4 @@ pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders, note_signature};
 pub use tally_wallet_core::{plan, selection};
 pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
+pub use withheld::{WithheldCoins, WithheldSum};

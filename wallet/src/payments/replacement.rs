@@ -8,7 +8,6 @@ use super::plan::{FeeLimit, Parents, PaymentError, Recipient, Request, SendAmoun
 use super::pricing::{
     FeeChoice, Price, PricedPayment, Pricing, RateSource, if_short, incremental_rate, parents_of, step_above,
 };
-use super::selection::SelectionError;
 use super::unconfirmed::WaitingPayment;
 use super::{OnlineWallet, Result, SpendableCoins, SyncedState, WaitingError, Wallet, WalletError};
 use crate::keys::Keychain;
@@ -114,7 +113,7 @@ impl Replaceable {
             }
             planned => planned,
         };
-        planned.map_err(|error| error.with_frozen(self.spendable.withheld.frozen))
+        planned.map_err(|error| error.with_withheld(self.spendable.withheld))
     }
 
     /// Plans the new payment. It pays the higher of two fees: what a replacement needs, and what miners ask.
@@ -156,12 +155,8 @@ impl Replaceable {
 
     /// "Not enough funds" has another hint here: `--from-payment`, unless the recipients' amounts were tried.
     fn explain_lack_of_funds(&self, error: WalletError, has_tried_amounts: bool) -> WalletError {
-        match error.with_frozen(self.spendable.withheld.frozen) {
-            WalletError::Payment(error @ PaymentError::Selection(SelectionError::NotEnough { .. }))
-                if !has_tried_amounts =>
-            {
-                WaitingError::NotEnough(error).into()
-            }
+        match error.with_withheld(self.spendable.withheld) {
+            WalletError::NotEnough(shortfall) if !has_tried_amounts => WaitingError::NotEnough(shortfall).into(),
             error => error,
         }
     }

@@ -19,7 +19,7 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::PaymentError;
 use crate::payments::removal::Remedy;
 use crate::payments::selection::SelectionError;
-use crate::payments::{NextStep, WaitingError, WalletError};
+use crate::payments::{NextStep, WaitingError, WalletError, WithheldCoins};
 use crate::policies::PolicyUseError;
 use crate::sources::NodesError;
 use crate::sources::light::LightError;
@@ -162,11 +162,11 @@ fn quoted(command: AdvisedCommand) -> String {
 }
 
 fn hint_for(error: &WalletError) -> Option<Hint> {
-    if let Some(error) = error.selection() {
-        return Some(for_selection(error));
-    }
-
     let text = match error {
+        WalletError::NotEnough(shortfall) => return Some(for_selection(&shortfall.source, shortfall.withheld)),
+        WalletError::Payment(PaymentError::Selection(error)) => {
+            return Some(for_selection(error, WithheldCoins::default()));
+        }
         WalletError::File(error) | WalletError::NotWritten(error) => return for_file(error),
         WalletError::Nodes(error) => return for_nodes(error).map(Hint::new),
         WalletError::Waiting(error) => return for_waiting(error),
@@ -289,10 +289,16 @@ fn for_order(error: &OrderError) -> Hint {
     }
 }
 
-fn for_selection(error: &SelectionError) -> Hint {
+fn for_selection(error: &SelectionError, withheld: WithheldCoins) -> Hint {
     let text = match error {
-        SelectionError::NotEnough { frozen, .. } if *frozen > Amount::ZERO => {
+        SelectionError::NotEnough { .. } if withheld.frozen > Amount::ZERO => {
             "`wallet coins` shows the frozen coins, `wallet coins unfreeze TXID:INDEX` lets one be spent"
+        }
+        SelectionError::NotEnough { .. } if withheld.waiting() > Amount::ZERO => {
+            "those coins need more blocks; `wallet balance` shows what is spendable"
+        }
+        SelectionError::NotEnough { available, too_small, .. } if available == too_small => {
+            "`wallet balance` shows what is spendable"
         }
         SelectionError::NotEnough { .. } => {
             // After `bump` or `retry`, a `send` would be a second payment.

@@ -9,7 +9,7 @@ use crate::files::wallet_file::FileError;
 use crate::orders::{OrderError, OrderId, Status};
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
-use crate::payments::{WaitingError, WalletError};
+use crate::payments::{WaitingError, WalletError, WithheldCoins};
 
 #[test]
 fn a_crash_leaves_no_core_dump() {
@@ -56,7 +56,9 @@ fn lack_of_funds() -> WalletError {
 
 #[test]
 fn missing_funds_hint_at_frozen_coins() {
-    let error = lack_of_funds().with_frozen(Amount::ONE_TALLY).into();
+    let mut withheld = WithheldCoins::default();
+    withheld.frozen = Amount::ONE_TALLY;
+    let error = lack_of_funds().with_withheld(withheld).into();
 
     for line in ["wallet send bob 1", "wallet bump 3fa9c0de"] {
         assert!(hint(&error, line).contains("wallet coins unfreeze"), "{line}");

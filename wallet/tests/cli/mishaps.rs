@@ -107,3 +107,21 @@ fn paying_more_needs_a_clear_answer() {
     };
     assert_refused("out of order");
 }
+
+#[test]
+fn missing_funds_name_the_coins_that_wait() {
+    let (home, node, alice, bob) = two_wallets("waiting coins");
+    node.pay(&alice, 5_000_000_000, Some(100), true);
+    node.pay(&alice, 500_000_000, None, false);
+    let matures_at = 100 + node.params().coinbase_maturity;
+
+    for command in [&["send", &bob, "1", "--yes"], &["send", &bob, "max", "--yes"], &["partial", "create", &bob, "1"]] {
+        let refusal = home.run(&[&["-w", "alice"], &command[..]].concat());
+        refusal.fails_with(
+            3,
+            &format!("50.00000000 TALLY more are immature rewards, all spendable from block {matures_at}"),
+        );
+        refusal.fails_with(3, "5.00000000 TALLY more are unconfirmed");
+        assert!(!refusal.stderr.contains("max`"), "{refusal:?}");
+    }
+}

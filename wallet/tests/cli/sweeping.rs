@@ -38,7 +38,7 @@ fn a_sweep_collects_from_words_and_wallets() {
         balance(&home, "new"),
         json!({"confirmed": 0, "pending": 5 * TALLY - fee, "immature": 0, "spendable": 0, "frozen": 0})
     );
-    let nothing = "nothing to sweep: it holds 7.00000000 TALLY, but 7.00000000 TALLY were mined: the last of them can be spent from block ";
+    let nothing = "nothing to sweep: it holds 7.00000000 TALLY, but 7.00000000 TALLY are immature rewards, all spendable from block ";
     home.run_with_input(&sweep, words).fails_with(3, nothing);
 
     let coin = node.pay(&old, TALLY, Some(42), false).to_string();

@@ -4,21 +4,19 @@
 mod addresses;
 mod policies;
 
-use std::collections::BTreeSet;
-
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 
-use super::Result;
 use super::chain_data::{ChainData, ExcerptQuery};
+use super::{Result, WithheldCoins};
 use crate::events::{EventSink, FileEvent};
 use crate::files::archive::Archive;
 use crate::files::network;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, CoinType, Keychain};
-use crate::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot, Withheld, sum};
+use crate::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot};
 use crate::orders::Receipt;
 use crate::sources::Nodes;
 
@@ -147,17 +145,8 @@ impl Wallet {
         snapshot.spendable(self.params.coinbase_maturity, &self.file.state().frozen)
     }
 
-    /// Coins of the wallet that may not be spent now. Coins that its own payments have spent are gone, and do not
-    /// count.
-    pub fn withheld(&self, snapshot: &Snapshot) -> Withheld {
-        let state = self.file.state();
-        let open = snapshot.spendable(self.params.coinbase_maturity, &BTreeSet::new());
-        let is_free = |coin: &&OwnedCoin| coin.spent_by.is_none() && !snapshot.promised.contains_key(&coin.outpoint);
-        let all = sum(snapshot.coins.iter().filter(is_free));
-        Withheld {
-            frozen: sum(open.iter().filter(|coin| state.frozen.contains(&coin.outpoint))),
-            waiting: all.checked_sub(sum(&open)).unwrap_or_default(),
-        }
+    pub fn withheld(&self, snapshot: &Snapshot) -> WithheldCoins {
+        WithheldCoins::of(snapshot, self.params.coinbase_maturity, &self.file.state().frozen)
     }
 
     /// The file beside the wallet file that has the older receipts of a busy wallet.

@@ -319,7 +319,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
             ProgramError::MayPayTwice { order: synced.book().reference(order) }
         }
         WalletError::Undecided { order, .. } => ProgramError::MayPayTwice { order },
-        error => error.with_frozen(withheld.frozen).into(),
+        error => error.with_withheld(withheld).into(),
     })?;
 
     warn_if_held_back(context, &mut nodes, &priced);

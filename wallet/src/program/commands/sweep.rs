@@ -10,7 +10,7 @@ use tally_primitives::keys::{PublicKey, SecretKey};
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Amount;
 use tally_primitives::{encode, text};
 use tally_process::shell;
 use tally_process::tally::examples_in;
@@ -28,7 +28,8 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
 use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
-    LockedState, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, change_policy,
+    LockedState, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, WithheldCoins,
+    change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
@@ -216,7 +217,7 @@ impl Source {
         piles.insert(0, Pile { signer: Box::new(signer), coins, input_size: key_input() });
         let own = sum(seen.coins.iter().filter(|coin| coin.spent_by.is_none()));
         let there = own.checked_add(held).ok_or(NodesError::Overflow)?;
-        let reasons = reasons(&seen.coins, frozen, seen.height, params);
+        let reasons = reasons(WithheldCoins::of(seen, params.coinbase_maturity, frozen));
         Ok(Source { piles, there, reasons, holdings: Vec::new(), lock: None })
     }
 
@@ -256,29 +257,12 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet,
 }
 
 /// Why coins cannot be spent now, and what to do about it.
-fn reasons(coins: &[OwnedCoin], frozen: &BTreeSet<OutPoint>, tip: Height, params: &Params) -> Vec<String> {
-    let (mut unconfirmed, mut immature, mut last) = (Vec::new(), Vec::new(), tip);
-    for coin in coins {
-        match coin.status(tip, params.coinbase_maturity) {
-            CoinStatus::Pending => unconfirmed.push(coin),
-            CoinStatus::Immature { matures_at } => {
-                immature.push(coin);
-                last = last.max(matures_at);
-            }
-            CoinStatus::Confirmed | CoinStatus::Spent { .. } => {}
-        }
+fn reasons(withheld: WithheldCoins) -> Vec<String> {
+    let mut reasons = Vec::from_iter(withheld.sums().map(|sum| format!("{} TALLY are {}", sum.amount, sum.reason)));
+    if withheld.frozen > Amount::ZERO {
+        reasons.push(examples_in("`wallet coins unfreeze TXID:INDEX` in that wallet releases a frozen coin"));
     }
-    let is_frozen = |coin: &&OwnedCoin| frozen.contains(&coin.outpoint) && coin.spent_by.is_none();
-    let reasons = [
-        (
-            sum(coins.iter().filter(is_frozen)),
-            examples_in("are frozen (`wallet coins unfreeze TXID:INDEX` in that wallet releases them)"),
-        ),
-        (sum(immature), format!("were mined: the last of them can be spent from block {last} on")),
-        (sum(unconfirmed), "wait for a block".to_owned()),
-    ];
-    let reasons = reasons.into_iter().filter(|(amount, _)| *amount > Amount::ZERO);
-    reasons.map(|(amount, why)| format!("{amount} TALLY {why}")).collect()
+    reasons
 }
 
 /// Refuses this wallet itself: the payment would only cost a fee. Watching another wallet counts as being the same.

@@ -74,7 +74,7 @@ fn plan_child(
         request.must_spend.extend(parent.other_coins(wallet, snapshot).into_iter().max_by_key(|coin| coin.value));
         pricing.plan(nodes, &request, &[])
     });
-    let child = planned.map_err(|error| error.with_frozen(wallet.withheld(snapshot).frozen))?;
+    let child = planned.map_err(|error| error.with_withheld(wallet.withheld(snapshot)))?;
 
     // The usual limit counts that coin as sent, although only the payment is at stake.
     let fee = child.payment.fee;

@@ -198,6 +198,6 @@ fn balances_for_max(session: &mut Session<'_>, options: &Options) -> Result<Bala
         None => Funds::of_wallet(wallet, &session.synced.snapshot),
     };
 
-    let before = saturating_sum([sum(&coins), withheld.waiting]);
+    let before = saturating_sum([sum(&coins), withheld.waiting()]);
     Ok(Balances { before, after: before })
 }

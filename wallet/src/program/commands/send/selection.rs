@@ -16,7 +16,7 @@ use crate::orders::CoinChoice;
 use crate::payments::plan::{Payment, Request};
 use crate::payments::planner::Planner;
 use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
-use crate::payments::{SpendableCoins, SyncedState, Wallet, history, why_not_spendable};
+use crate::payments::{SpendableCoins, SyncedState, Wallet, WithheldSum, history, why_not_spendable};
 use crate::program::Result;
 use crate::program::commands::paying::{Draft, Session, describe};
 use crate::program::options::FeeOptions;
@@ -72,7 +72,7 @@ pub(super) fn select_coins(
         Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
         None => planner
             .plan_conflicting(&conflicting, target, &spendable.coins)
-            .map_err(|error| error.with_frozen(spendable.withheld.frozen))?,
+            .map_err(|error| error.with_withheld(spendable.withheld))?,
     };
     warn_if_held_back(context, &mut online.nodes, &priced);
     let PricedPayment { payment, price } = priced;
@@ -81,7 +81,8 @@ pub(super) fn select_coins(
     let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
     let names = context.readable_names();
     let mut summary = summary(&online.wallet, &names, &payment, &payees, &price, &spendable);
-    summary.extend(left.iter().flatten().map(|(left, reason)| format!("{left} TALLY stay in the wallet: {reason}.")));
+    summary
+        .extend(left.iter().flatten().map(|sum| format!("{} TALLY stay in the wallet: {}.", sum.amount, sum.reason)));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
         None => summary.extend(reused(&online.wallet, synced, &names, &payees)),
@@ -98,7 +99,7 @@ pub(super) fn select_coins(
         label: request.options.label.clone(),
         output_labels: output_labels(&payment, &payees),
         notes: history::relabel_addresses(&mut online.wallet, synced, &mut online.nodes, address_labels(&payees)),
-        left: left.map(|left| saturating_sum(left.into_iter().map(|(amount, _)| amount))),
+        left: left.map(|left| saturating_sum(left.into_iter().map(|sum| sum.amount))),
         ..Draft::new(order.command(request), payment, summary.join("\n"), "Send it?")
     })
 }
@@ -213,11 +214,8 @@ fn reused(wallet: &Wallet, synced: &SyncedState, names: &Names, payees: &[Payee]
 }
 
 /// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
-fn left_by(payment: &Payment, spendable: &SpendableCoins, why_unspent: &'static str) -> Vec<(Amount, &'static str)> {
-    let reasons = [
-        (spendable.withheld.frozen, "frozen"),
-        (spendable.withheld.waiting, "not confirmed, not mature, or still locked"),
-        (sum(&spendable.coins).checked_sub(sum(&payment.spent)).unwrap_or_default(), why_unspent),
-    ];
-    reasons.into_iter().filter(|(amount, _)| *amount > Amount::ZERO).collect()
+fn left_by(payment: &Payment, spendable: &SpendableCoins, why_unspent: &str) -> Vec<WithheldSum> {
+    let unspent = sum(&spendable.coins).checked_sub(sum(&payment.spent)).filter(|amount| *amount > Amount::ZERO);
+    let unspent = unspent.map(|amount| WithheldSum { amount, reason: why_unspent.to_owned() });
+    spendable.withheld.sums().chain(unspent).collect()
 }
