@@ -128,7 +128,7 @@ fn files_of_version_0_1_0_are_upgraded() {
         assert!(first.starts_with("dtally1qcgelmx3r8gssg0834g6t7vweapedqvfwhlzs2rswlxs7k70mlxvq5fylld"), "{first}");
         assert_eq!(run(&["label", first.trim(), "old"]).code, 0);
         assert!(fs::read_to_string(home.path(name)).unwrap().contains("\"version\": 7"));
-        assert_eq!(run(&["address"]).stdout, first);
+        assert_eq!(run(&["receive", "--label", "old"]).stdout, format!("{first}Label   old\n"));
     }
     // The cost of a passphrase stays the same until the passphrase changes.
     let lanes = || {

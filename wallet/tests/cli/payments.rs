@@ -232,9 +232,9 @@ fn an_address_is_shown_until_it_is_used() {
     assert!(alice != second && second != third);
     assert_eq!(address(&[]), alice, "nobody has paid yet");
     node.pay(&alice, TALLY, None, false);
-    assert_eq!(address(&[]), second);
-    node.pay(&third, TALLY, None, false);
     let fourth = address(&[]);
+    node.pay(&third, TALLY, None, false);
+    assert_eq!(address(&[]), fourth);
     assert!(![alice, second, third].contains(&fourth));
     assert_eq!(run(&home, "alice", &["balance"])["pending"], 2 * TALLY);
 }
