@@ -71,6 +71,18 @@ fn views_name_the_owners_of_change_and_rewards() {
     std::fs::write(user.directory.join("secret"), "correct horse battery staple").unwrap();
     user.sees("wallet -w carol passphrase --new-passphrase-file secret", &[]);
     assert!(!list.exists(), "a passphrase hides the addresses");
+    user.start("testnet pay 1 --from carol --to bob").ends(2, &["carol.wallet passphrase --remove`"]);
+}
+
+#[test]
+fn views_show_a_memo_as_it_is() {
+    let user = User::new();
+    user.start_testnet();
+
+    user.sees("wallet partial create bob 1 --memo `wallet` --output draft", &[]);
+    user.sees("wallet sign draft --yes --output draft", &["Memo: `wallet`"]);
+    let txid = user.json("wallet broadcast draft")["txid"].clone();
+    user.sees(&format!("show {}", txid.as_str().unwrap()), &["Memo: `wallet`"]);
 }
 
 fn spend_a_day(user: &User) {
@@ -133,6 +145,7 @@ fn use_a_wallet_and_a_miner(user: &User) {
     user.sees("testnet mine", &[]);
     log.shows("height=4");
     assert_eq!(user.json("wallet -w mine.wallet balance")["confirmed"], 500_000_000);
+    user.sees("wallet -w mine.wallet sweep --from-wallet bob --dry-run", &["bob.wallet", "1012.4"]);
 
     let _miner = user.start("miner run --network local --address bob --threads 1");
     assert!(eventually(|| user.json("testnet rpc getblockcount").as_u64() > Some(4)));

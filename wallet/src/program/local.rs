@@ -26,6 +26,9 @@ use crate::sources::NodesError;
 /// The person whose wallet stands in for a missing default wallet.
 const STAND_IN: &str = "alice";
 
+/// The options that name a second wallet.
+const SECOND_WALLETS: [&str; 2] = ["--other-wallet", "--from-wallet"];
+
 /// Chooses the wallet of a command, and resolves its settings.
 pub fn context_for(command: &Command, global: Global, notices: &Notices) -> Result<Context, ProgramError> {
     let may_be_person = !matches!(command, Command::Create(_) | Command::Restore(_));
@@ -96,7 +99,8 @@ fn names_a_node(global: &Global) -> bool {
 pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
     match error {
         ProgramError::NotOfTestnet { wallet, .. } => {
-            let command = with_other_file(wallet, words).unwrap_or_else(|| with_file(wallet, words));
+            let command = SECOND_WALLETS.into_iter().find_map(|option| with_other_file(wallet, option, words));
+            let command = command.unwrap_or_else(|| with_file(wallet, words));
             Some(format!("if you trust this wallet and its settings, give its path: `{command}`"))
         }
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
@@ -265,16 +269,16 @@ fn with_file(wallet: &Path, words: &[OsString]) -> String {
     format!("wallet --wallet {} {}", shell::word(wallet), without_wallet(words))
 }
 
-/// The same command line with the path of a swap's second wallet. `None` unless `--other-wallet` names its person.
-fn with_other_file(wallet: &Path, words: &[OsString]) -> Option<String> {
+/// The same command line with the path of its second wallet. `None` unless `option` names its person.
+fn with_other_file(wallet: &Path, option: &str, words: &[OsString]) -> Option<String> {
     let mut words = words.to_vec();
-    let person = take_option(&mut words, "--other-wallet")?;
+    let person = take_option(&mut words, option)?;
     if testnet::wallet_of(&person)? != wallet {
         return None;
     }
 
     let end_of_options = words.iter().position(|word| word == "--").unwrap_or(words.len());
-    words.splice(end_of_options..end_of_options, ["--other-wallet".into(), wallet.into()]);
+    words.splice(end_of_options..end_of_options, [option.into(), wallet.into()]);
 
     let rest: Vec<String> = words.iter().skip(1).map(shell::word).collect();
     Some(format!("wallet {}", rest.join(" ")))

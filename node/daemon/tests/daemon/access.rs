@@ -1,15 +1,17 @@
 //! Users with limits, and tokens: who may call what, and what others are told.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tally_node_core::testing::params;
+use tally_process::system::open_output;
 use tally_rpc::auth;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::error::{FORBIDDEN, METHOD_NOT_FOUND};
 use tally_testing::node::{Place, TestNode, program, run, stderr};
+use tally_testing::unix::in_new_session;
 use tungstenite::protocol::frame::coding::CloseCode;
 
 use super::http::{exchange, post};
@@ -285,4 +287,19 @@ fn a_closed_explorer_opens_for_tokens_and_users() {
 
     assert!(place.offline("token", "node", &["--revoke-all"]).status.success());
     assert!(with_cookie().starts_with("HTTP/1.1 401 "));
+}
+
+#[test]
+fn a_typed_password_must_be_utf_8() {
+    let (mut terminal, line) = open_output().unwrap();
+    let mut command = in_new_session(program().get_program());
+    command.args(["user", "anna", "--ask"]).stdin(line).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let child = command.spawn().unwrap();
+
+    BufReader::new(&terminal).skip_until(b':').unwrap();
+    terminal.write_all(&b"K\xe4sekuchen\r".repeat(2)).unwrap();
+
+    let output = child.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    assert!(stderr(&output).contains("does not send UTF-8") && output.stdout.is_empty(), "{output:?}");
 }

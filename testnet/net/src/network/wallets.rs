@@ -14,7 +14,7 @@ use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
 use tally_process::system::replace_file;
 use tally_process::testnet::address_list;
-use tally_process::threads;
+use tally_process::{shell, threads};
 use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::{home, node_name};
 
@@ -222,7 +222,21 @@ impl<'a> Wallet<'a> {
             || serde_json::from_slice(&output.stdout).is_ok_and(|answer: Value| answer["raise_instead"].is_string());
         match output.status.success() || is_under_way() || names_descendant() {
             true => Ok(output.stdout),
-            false => Err(Error::said(&output.stderr, output.status.code())),
+            false => Err(self.explain_passphrase(Error::said(&output.stderr, output.status.code()))),
+        }
+    }
+
+    /// The wallet's own advice cannot be followed, because it gets neither the user's options nor their settings.
+    fn explain_passphrase(&self, error: Error) -> Error {
+        if !error.to_string().contains("TALLY_PASSPHRASE") {
+            return error;
+        }
+
+        let wallet = format!("wallet --wallet {}", shell::word(self.layout.wallet(self.person)));
+        Error::Refused {
+            message: format!("the wallet of {} has a passphrase, so the testnet cannot use it", self.person),
+            hint: Some(format!("use it yourself with `{wallet}`, or run `{wallet} passphrase --remove`")),
+            code: error.exit_code(),
         }
     }
 

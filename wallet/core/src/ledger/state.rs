@@ -18,6 +18,7 @@ use core::mem::{replace, take};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::keys::PublicKey;
@@ -380,9 +381,9 @@ struct Bip329Line {
     subject: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     label: Option<String>,
-    /// Only for an output: false if it is frozen.
+    /// Only for an output: false if it is frozen. An early example in BIP 329 had it as a text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    spendable: Option<bool>,
+    spendable: Option<Value>,
 }
 
 /// Why a line is skipped that may not belong to this format at all.
@@ -401,12 +402,12 @@ pub struct Import {
 }
 
 pub fn export_labels(state: &State, prefix: &AddressPrefix) -> String {
-    let record = |kind: &str, subject: String, label: Option<&Label>, spendable| {
+    let record = |kind: &str, subject: String, label: Option<&Label>, spendable: Option<bool>| {
         let record = Bip329Line {
             kind: kind.to_owned(),
             subject,
             label: label.map(|label| label.as_str().to_owned()),
-            spendable,
+            spendable: spendable.map(Value::Bool),
         };
         serde_json::to_string(&record).expect("every record has a form in JSON")
     };
@@ -446,7 +447,7 @@ impl Import {
         let record: Bip329Line = serde_json::from_str(line).map_err(|_| NOT_A_RECORD)?;
         let subject = record.subject.trim();
         let label = record.label.as_deref().and_then(Label::fitted);
-        let spendable = record.spendable.filter(|_| record.kind == "output");
+        let spendable = record.spendable.filter(|_| record.kind == "output").map(read_spendable).transpose()?;
         let change = match record.kind.as_str() {
             "tx" => {
                 let txid: Txid = subject.parse().map_err(|_| "its ref is not a transaction")?;
@@ -479,6 +480,11 @@ impl Import {
             None => Err("it has no label"),
         }
     }
+}
+
+fn read_spendable(value: Value) -> Result<bool, &'static str> {
+    let from_text = || value.as_str()?.to_ascii_lowercase().parse().ok();
+    value.as_bool().or_else(from_text).ok_or("its field spendable is neither true nor false")
 }
 
 #[cfg(test)]

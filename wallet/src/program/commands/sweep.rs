@@ -35,6 +35,7 @@ use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
 use crate::program::options::{Paying, gap_parser};
+use crate::program::person::file_or_person;
 use crate::program::prompt::PassphraseSource;
 use crate::program::saved_output::BEFORE_UNSENT;
 use crate::program::{Context, Result, command_for, formats};
@@ -50,7 +51,7 @@ pub struct Sweep {
     /// Gap limit: the search for transactions ends after this many unused addresses in a row
     #[arg(long, value_name = "COUNT", default_value_t = GAP_LIMIT, value_parser = gap_parser(), conflicts_with_all = ["from_wallet", "keys_file"])]
     pub gap: u32,
-    /// Take the coins of another wallet file
+    /// Take the coins of another wallet file, or of a local testnet's person
     #[arg(long, value_name = "FILE", group = "source")]
     pub from_wallet: Option<PathBuf>,
     /// File with that wallet's passphrase, if it differs from this one's
@@ -223,7 +224,7 @@ impl Source {
 
     pub fn open(context: &Context, options: &Sweep, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Source> {
         match (&options.from_wallet, &options.keys_file) {
-            (Some(path), _) => from_wallet(context, path, options, wallet, nodes),
+            (Some(path), _) => from_wallet(context, &file_or_person(path, &context.notices)?, options, wallet, nodes),
             (None, Some(path)) => from_keys(read_keys(path)?, wallet, nodes),
             (None, None) => {
                 let is_used = |backup: &Backup| phrase::is_used(backup, &wallet.params, options.gap, nodes);

@@ -11,6 +11,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
 use tally_process::signs;
+use tally_process::tally::commands_in;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
@@ -51,7 +52,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
     }
 
     let node = source.local.as_ref().map_or(source.node.url(), |local| &local.name);
-    let mut lines = state.clone();
+    let mut lines = Vec::from_iter(state.iter().map(|line| commands_in(line).into_owned()));
     if state.is_empty() {
         lines.push(format!("The chain of {} is at block {}.", chain.chain, chain.blocks));
     }

@@ -236,3 +236,13 @@ fn a_missing_label_keeps_the_old_one() {
     assert_eq!(state.coin_labels[&COIN].as_str(), "deposit");
     assert!(state.frozen.contains(&COIN));
 }
+
+#[test]
+fn spendable_may_be_a_text() {
+    let import = |value: &str| {
+        import_labels(&format!(r#"{{"type":"output","ref":"{COIN}","spendable":"{value}"}}"#), &Params::devnet())
+    };
+    assert_eq!(import("false").changes, ChangeSet::freeze(COIN, true));
+    assert_eq!(import("True").changes, ChangeSet::freeze(COIN, false));
+    assert_eq!(import("later").skipped, [(1, "its field spendable is neither true nor false")]);
+}
