@@ -1,9 +1,12 @@
+mod columns;
+mod generated;
+
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 
-use super::table::{TableError, read_rows};
+use super::table::read_rows;
 use super::{Payee, parse};
 use crate::payments::plan::{SendAmount, most_recipients};
 use crate::program::Notices;
@@ -270,5 +273,8 @@ fn quoted_cells_hold_anything() {
     let expected =
         [row(1, &["a", "1", "rent, \"May\""]), row(2, &["b", "2", "two\nlines"]), row(4, &["c", "3", "5\" pipe"])];
     assert_eq!(cells(text), expected);
-    assert_eq!(read_rows("a,1\nb,\"2\nc,3\n", None, usize::MAX), Err(TableError::OpenQuote { line: 2 }));
+    assert_eq!(
+        read_rows("a,1\nb,\"2\nc,3\n", None, usize::MAX).err().unwrap(),
+        "the quotation mark on line 2 is never closed"
+    );
 }

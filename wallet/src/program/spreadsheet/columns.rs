@@ -1,0 +1,180 @@
+//! Finds the columns of recipients and amounts. Cells and headings give the candidates, and [`decide`] chooses.
+
+use tally_primitives::names::Names;
+
+use super::cells::{is_known_name, looks_like_address, looks_like_number};
+use super::table::TableRow;
+use super::titles::check_unit;
+use super::words::{ACCOUNT, AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, PERSON, QUANTITY};
+use super::words::{RECIPIENT, TOTAL, UNIT, count_others, has_date, has_word, names_currency};
+use crate::payments::payment_request::PaymentRequest;
+use crate::program::Notices;
+
+/// Where the parts of a payment are in a row.
+pub struct Columns {
+    pub address: usize,
+    /// `None` if the amounts are in the links.
+    pub amount: Option<usize>,
+    pub label: Option<usize>,
+    pub is_in_notches: bool,
+}
+
+struct Column<'a> {
+    index: usize,
+    heading: &'a str,
+    /// Without the empty ones.
+    cells: Vec<&'a str>,
+}
+
+impl Column<'_> {
+    fn has(&self, is_such: impl Fn(&str) -> bool) -> bool {
+        self.cells.iter().any(|cell| is_such(cell))
+    }
+}
+
+/// Whether a heading names a role.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Fit {
+    RuledOut,
+    Unknown,
+    Possible,
+    Plain,
+}
+
+impl Columns {
+    pub const USUAL: Columns = Columns { address: 0, amount: Some(1), label: Some(2), is_in_notches: false };
+
+    pub fn named(heading: &TableRow, rows: &[TableRow], names: &Names, notices: &Notices) -> Result<Columns, String> {
+        let count = rows.iter().map(|row| row.cells.len()).fold(heading.cells.len(), usize::max).min(heading.width);
+        let cells = |index| rows.iter().map(|row| row.cell(index)).filter(|cell| !cell.is_empty()).collect();
+        let column = |index| Column { index, heading: heading.cell(index), cells: cells(index) };
+        let mut others = Vec::from_iter((0..count).map(column));
+
+        let recipients = others.remove(find_recipients(&others, names)?);
+        let amount = find_amounts(&others, &recipients, notices)?;
+        let is_in_notches = amount.is_some_and(|index| has_word(heading.cell(index), &[NOTCH]));
+        others.retain(|column| Some(column.index) != amount);
+
+        for column in &others {
+            if has_word(column.heading, &[UNIT]) && column.has(|cell| !cell.eq_ignore_ascii_case("tally")) {
+                return Err(format!("'{}' names another unit than TALLY: convert the amounts", column.heading));
+            }
+        }
+
+        // A title may stand beside the headings, or may have been taken for them.
+        let unclear = Some(&recipients).filter(|column| !has_word(column.heading, &[RECIPIENT]));
+        for column in others.iter().filter(|column| column.cells.is_empty()).chain(unclear) {
+            check_unit(column.heading, is_in_notches)?;
+        }
+
+        others.retain(|column| !has_word(column.heading, &[PAYER]));
+        let label = others.iter().find(|column| has_word(column.heading, &[NOTE, NAME]));
+        let label = label.or(others.iter().find(|column| column.has(|cell| is_known_name(cell, names))));
+        let label = label.or(others.iter().find(|column| Some(column.index) == Columns::USUAL.label));
+        Ok(Columns { address: recipients.index, amount, label: label.map(|column| column.index), is_in_notches })
+    }
+}
+
+/// A plain heading decides, unless that of another candidate could mean the same.
+fn decide<'a>(mut all: Vec<&'a Column>, fit: fn(&Column) -> Fit, role: &str) -> Result<Option<&'a Column<'a>>, String> {
+    if all.iter().any(|column| fit(column) == Fit::Plain) {
+        all.retain(|column| fit(column) >= Fit::Possible);
+    }
+    let [Column { heading: one, .. }, Column { heading: other, .. }, ..] = all[..] else { return Ok(all.pop()) };
+    Err(format!("both '{one}' and '{other}' may be the {role}: call the right one '{role}', and the other 'note'"))
+}
+
+fn find_recipients(columns: &[Column], names: &Names) -> Result<usize, String> {
+    let mut candidates = Vec::from_iter(columns.iter().filter(|column| fit_as_recipient(column) > Fit::RuledOut));
+    let has_addresses = candidates.iter().any(|column| column.has(looks_like_address));
+
+    // The recipients' names may all be misspelt. Those of other people must not take their place.
+    let others = || candidates.iter().filter(|column| !has_word(column.heading, &[AMOUNT, IDENTIFIER, "pay"]));
+    let people = others().find(|column| has_word(column.heading, &[RECIPIENT, ACCOUNT, NAME, PERSON]));
+    let first_text = others().find(|column| column.has(|cell| cell.starts_with(char::is_alphabetic)));
+    let people = people.or(first_text).map(|column| column.index);
+
+    candidates.retain(|column| match fit_as_recipient(column) {
+        Fit::Plain => true,
+        _ if has_addresses => column.has(looks_like_address),
+        _ => Some(column.index) == people || column.has(|cell| is_known_name(cell, names)),
+    });
+    Ok(decide(candidates, fit_as_recipient, "address")?.ok_or("no column has recipients: call one 'address'")?.index)
+}
+
+fn fit_as_recipient(column: &Column) -> Fit {
+    let heading = &column.heading.replace("Address", " address");
+    let is_bare = count_others(heading, &[RECIPIENT, ACCOUNT, "pay payment payout send tally"]) == 0;
+    // A period has a column `to` too, and an amount may be `to pay`.
+    let has_dates = column.has(|cell| cell.starts_with(char::is_numeric) && !looks_like_number(cell));
+    let has_other_sense = heading.eq_ignore_ascii_case(if has_dates { "to" } else { "to pay" });
+
+    if has_word(heading, &[PAYER, NOTE]) && !has_word(heading, &["received"]) {
+        Fit::RuledOut
+    } else if has_word(heading, &[RECIPIENT]) && is_bare && !has_other_sense {
+        Fit::Plain
+    } else if has_word(heading, &[RECIPIENT, ACCOUNT]) || column.has(looks_like_address) {
+        Fit::Possible
+    } else {
+        Fit::Unknown
+    }
+}
+
+fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> Result<Option<usize>, String> {
+    let has_links = recipients.has(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()));
+    let is_candidate = |column: &&Column| match fit_as_amount(column) {
+        Fit::RuledOut => false,
+        _ if has_links && names_other_quantity(column.heading) => false,
+        _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT, "pay payout net"]),
+    };
+    let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
+    let ruled_out = || columns.iter().find(|column| !has_links && column.has(looks_like_number));
+    let Some(column) = chosen.or_else(ruled_out) else { return Ok(None) };
+
+    // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
+    let Column { heading, .. } = column;
+    let is_foreign = |other: &Column| has_word(other.heading, &[AMOUNT]) && names_currency(other.heading);
+    let is_in_tally = match fit_as_amount(column) {
+        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(is_foreign),
+        _ if has_links => {
+            return Err(format!("both the links and '{heading}' may be the amount: call it 'amount' or 'note'"));
+        }
+        _ if heading.is_empty() || has_word(heading, &[AMOUNT]) || names_other_quantity(heading) => false,
+        fit => fit > Fit::RuledOut && count_others(heading, &["to"]) <= 1 && !may_have_factor(heading),
+    };
+    if !is_in_tally {
+        return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it 'amount'"));
+    }
+    if !has_word(heading, &[AMOUNT]) {
+        notices.note(format_args!("the column '{heading}' is read as amounts of TALLY"));
+    }
+    Ok(Some(column.index))
+}
+
+fn fit_as_amount(&Column { heading, .. }: &Column) -> Fit {
+    let has_only = |lists: &[&str]| has_word(heading, lists) && count_others(heading, lists) == 0;
+    let has_two_units = has_word(heading, &["tally"]) && has_word(heading, &[NOTCH]);
+    let names_amount = has_word(heading, &[AMOUNT]) && !has_word(heading, &["date"]);
+
+    if !names_amount && (heading.contains('#') || has_word(heading, &[IDENTIFIER, NOTE, NAME, PAYER])) {
+        Fit::RuledOut
+    } else if names_other_quantity(heading) && has_only(&[AMOUNT, HARMLESS, QUANTITY, CURRENCY]) {
+        // It is never paid, but stays a candidate: beside `hours`, a `wage` may be that for one hour.
+        Fit::Unknown
+    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !has_two_units && !may_have_factor(heading) {
+        Fit::Plain
+    } else if names_amount || has_only(&[HARMLESS, "net netto"]) {
+        Fit::Possible
+    } else {
+        Fit::Unknown
+    }
+}
+
+fn names_other_quantity(heading: &str) -> bool {
+    heading.contains(['%', '#']) || has_word(heading, &[QUANTITY]) || names_currency(heading) || heading == "Sat"
+}
+
+/// As in `amount (1000)`.
+fn may_have_factor(heading: &str) -> bool {
+    heading.contains("000") || (heading.contains(char::is_numeric) && !has_date(heading))
+}

@@ -1,0 +1,71 @@
+//! What the words in titles, headings and cells mean. They are compared in lower case and without accents.
+
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
+
+pub const RECIPIENT: &str = "address adresse adres direccion indirizzo endereco адрес 地址 to an recipient receiver \
+                             payee beneficiary destination empfanger destinataire beneficiaire destinatario получатель";
+pub const ACCOUNT: &str = "wallet account konto link";
+pub const NAME: &str = "name nom nombre nome naam";
+pub const PERSON: &str = "who person user employee student member";
+pub const PAYER: &str = "from by sender senders sending payer debtor debit source origin my our own von absender \
+                         absenderadresse zahler auftraggeber expediteur payeur remitente mittente van отправитель";
+pub const NOTE: &str = "label note comment description notiz";
+pub const AMOUNT: &str = "amount amounts value sum total tally notch notches betrag summe montant importe monto \
+                          cantidad importo valor bedrag kwota сумма 金额 金額";
+/// These do not change the meaning of a heading, as in "amount to pay".
+pub const HARMLESS: &str = "all in en to pay payment payout send due owed invoice";
+pub const IDENTIFIER: &str = "invoice rechnung facture factura order number no nr id reference ref date day year";
+/// The amount may follow from these numbers, but they are not the amount.
+pub const QUANTITY: &str = "fee tax vat balance quantity qty hours percent";
+pub const TOTAL: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme insgesamt totale totaal \
+                         somme suma razem итого всего 合计 总计";
+pub const NOTCH: &str = "notch notches";
+pub const UNIT: &str = "unit currency einheit wahrung devise moneda";
+pub const CURRENCY: &str = "eur euro euros usd dollar dollars gbp chf btc sats satoshi satoshis cent cents mtally";
+const WEEKDAY: &str = "mon tue wed thu fri sun monday tuesday wednesday thursday friday saturday sunday";
+const MONTH: &str = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july august \
+                     september october november december";
+
+pub fn words(text: &str) -> Vec<String> {
+    let plain: String = text.nfkd().filter(|letter| !is_combining_mark(*letter)).collect::<String>().to_lowercase();
+    plain.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+}
+
+pub fn is_among(word: &str, lists: &[&str]) -> bool {
+    lists.iter().any(|list| list.split(' ').any(|known| known == word))
+}
+
+pub fn has_word(text: &str, lists: &[&str]) -> bool {
+    words(text).iter().any(|word| is_among(word, lists))
+}
+
+/// The words that are neither in these lists nor part of a date.
+pub fn count_others(text: &str, lists: &[&str]) -> usize {
+    let is_of_date = |word: &str| has_date(text) && is_among(word, &[WEEKDAY, MONTH, "sat"]);
+    words(text).iter().filter(|word| !is_among(word, lists) && !is_of_date(word)).count()
+}
+
+pub fn has_date(text: &str) -> bool {
+    let mut numbers = text.split(|sign: char| !sign.is_numeric());
+    has_word(text, &[WEEKDAY, MONTH]) || numbers.any(|year| year.len() == 4 && year.starts_with("20"))
+}
+
+/// By a word or by a sign. "Sat" may be a weekday, and "Bitcoin" the subject of the noun after it.
+pub fn names_currency(text: &str) -> bool {
+    let is_sign = |sign: char| "$¢£¥฿".contains(sign) || ('\u{20a0}'..='\u{20cf}').contains(&sign);
+    let is_spelt_as_day = text.contains("Sat") && !text.contains("sat");
+    let is_currency = |[before, word, after]: &[String; 3]| match word.as_str() {
+        "sat" if before != "in" && is_spelt_as_day && text.contains("Sat ") && has_date(after) => false,
+        "sat" | "bitcoin" if is_among(before, &["in en units", AMOUNT, UNIT]) || is_among(after, &[AMOUNT, "per"]) => {
+            true
+        }
+        "sat" if is_spelt_as_day => text.contains("(Sat)") && !has_date(text),
+        "sat" => !(is_among(before, &[WEEKDAY]) || before.is_empty() && has_date(text)),
+        "bitcoin" => count_others(after, &[HARMLESS, "payments payouts payroll"]) == 0 || text.contains("coin)"),
+        _ => is_among(word, &[CURRENCY]),
+    };
+
+    let padded = [vec![String::new()], words(text), vec![String::new()]].concat();
+    padded.array_windows().any(is_currency) || text.chars().chain(text.nfkd()).any(is_sign)
+}
