@@ -49,7 +49,7 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
 
     // Programs that write decimal commas separate cells by semicolons or tabs.
     let has_commas = sheet.separator != ',' || amounts.iter().any(|amount| amount.contains(','));
-    let payee = |row: &TableRow, amount: &str| {
+    let payee = |row: &TableRow, amount: &str, earlier: &[Payee]| {
         check_layout(row, &sheet)?;
         let request = read_recipient(row.cell(columns.address), params, names)?;
         let amount = match amount {
@@ -58,7 +58,13 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
         };
         let label = columns.label.map(|index| row.cell(index)).filter(|text| !text.is_empty());
         let label = label.map(str::parse).transpose().map_err(|error: LabelError| error.to_string())?;
-        Ok(Payee { address: request.address, amount, label, requested: request.amount })
+
+        let has_max = || earlier.iter().any(|other| other.amount == SendAmount::Max);
+        match amount {
+            SendAmount::Exactly(amount) if amount < DUST => Err(PaymentError::Dust { amount }.to_string()),
+            SendAmount::Max if has_max() => Err(PaymentError::SeveralMax.to_string()),
+            _ => Ok(Payee { address: request.address, amount, label, requested: request.amount }),
+        }
     };
 
     let is_total = |row: &TableRow| has_word(&row.cells.join(" "), &[TOTAL]) && !has_recipient(row, names);
@@ -66,7 +72,7 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
     let mut first_error = None;
     let mut wrong_lines = Vec::new();
     for (row, amount) in sheet.rows.iter().zip(amounts) {
-        match payee(row, amount).and_then(|payee| check_amount(payee, &payees)) {
+        match payee(row, amount, &payees) {
             Ok(payee) => payees.push(payee),
             Err(_) if first_error.is_some() => wrong_lines.push(row.line.to_string()),
             Err(_) if is_total(row) => first_error = Some(row.error("this row is a total, not a payment: remove it")),
@@ -107,15 +113,6 @@ fn read_recipient(cell: &str, params: &Params, names: &Names) -> Result<PaymentR
         _ => cell.to_owned(),
     };
     PaymentRequest::parse_for(&recipient, params).map_err(|error| error.to_string())
-}
-
-fn check_amount(payee: Payee, earlier: &[Payee]) -> Result<Payee, String> {
-    let has_max = || earlier.iter().any(|other| other.amount == SendAmount::Max);
-    match payee.amount {
-        SendAmount::Exactly(amount) if amount < DUST => Err(PaymentError::Dust { amount }.to_string()),
-        SendAmount::Max if has_max() => Err(PaymentError::SeveralMax.to_string()),
-        _ => Ok(payee),
-    }
 }
 
 fn also_wrong(lines: &[String]) -> String {

@@ -2,7 +2,7 @@
 
 use tally_primitives::names::Names;
 
-use super::words::{CURRENCY, NOTCH, is_among, words};
+use super::words::{CURRENCY, NOTCH, count_others, is_among, words};
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
@@ -29,6 +29,10 @@ pub fn looks_like_number(cell: &str) -> bool {
     (!number.is_empty() && !is_date && has_only_units) || is_rounded(cell) || parse_send_amount(cell).is_ok()
 }
 
+pub fn looks_like_date(cell: &str) -> bool {
+    cell.contains(char::is_alphanumeric) && count_others(cell, &["sat"]) == 0 && !looks_like_number(cell)
+}
+
 pub fn is_whole_number(cell: &str) -> bool {
     !cell.is_empty() && cell.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -38,14 +42,13 @@ pub fn read_amount(text: &str, is_in_notches: bool, has_commas: bool) -> Result<
     let (whole, rest) = text.split_once([',', '.']).unwrap_or_default();
     let has_two_parts = is_whole_number(whole) && is_whole_number(rest);
     let may_be_thousands = has_two_parts && rest.len() == 3 && !whole.starts_with('0');
+    let has_two_readings = may_be_thousands && has_commas && (whole.len() <= 3 || text.contains(','));
 
     let problem = match is_in_notches && text.ends_with(char::is_numeric) {
         true if is_whole_number(text) => return parse_send_amount(&format!("{text}notch")),
         true => "is not a whole number of notches",
         _ if is_rounded(text) => "is a rounded number, and may lack digits: format the column with 8 decimals",
-        _ if may_be_thousands && has_commas && (whole.len() <= 3 || text.contains(',')) => {
-            &format!("can be read in two ways: write {whole}{rest}, or {text}0")
-        }
+        _ if has_two_readings => &format!("can be read in two ways: write {whole}{rest}, or {text}0"),
         _ if text.contains(',') && !has_two_parts => "can be read in two ways: write it like 1234.5",
         _ => return parse_send_amount(&text.replace(',', ".")),
     };

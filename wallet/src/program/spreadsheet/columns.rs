@@ -2,11 +2,11 @@
 
 use tally_primitives::names::Names;
 
-use super::cells::{is_known_name, looks_like_address, looks_like_number};
+use super::cells::{is_known_name, looks_like_address, looks_like_date, looks_like_number};
 use super::table::TableRow;
 use super::titles::check_unit;
 use super::words::{ACCOUNT, AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, PERSON, QUANTITY};
-use super::words::{RECIPIENT, TOTAL, UNIT, count_others, has_date, has_word, names_currency};
+use super::words::{RECIPIENT, TOTAL, UNIT, count_others, has_date, has_word, names_currency, words};
 use crate::payments::payment_request::PaymentRequest;
 use crate::program::Notices;
 
@@ -91,25 +91,25 @@ fn find_recipients(columns: &[Column], names: &Names) -> Result<usize, String> {
     // The recipients' names may all be misspelt. Those of other people must not take their place.
     let others = || candidates.iter().filter(|column| !has_word(column.heading, &[AMOUNT, IDENTIFIER, "pay"]));
     let people = others().find(|column| has_word(column.heading, &[RECIPIENT, ACCOUNT, NAME, PERSON]));
-    let first_text = others().find(|column| column.has(|cell| cell.starts_with(char::is_alphabetic)));
+    let first_text = others().find(|column| column.has(|cell| !looks_like_date(cell) && !looks_like_number(cell)));
     let people = people.or(first_text).map(|column| column.index);
 
-    candidates.retain(|column| match fit_as_recipient(column) {
-        Fit::Plain => true,
-        _ if has_addresses => column.has(looks_like_address),
-        _ => Some(column.index) == people || column.has(|cell| is_known_name(cell, names)),
+    candidates.retain(|column| match column.has(|cell| is_known_name(cell, names)) {
+        _ if fit_as_recipient(column) == Fit::Plain || column.has(looks_like_address) => true,
+        true => !has_addresses || has_word(column.heading, &[RECIPIENT]),
+        false => !has_addresses && Some(column.index) == people,
     });
     Ok(decide(candidates, fit_as_recipient, "address")?.ok_or("no column has recipients: call one 'address'")?.index)
 }
 
 fn fit_as_recipient(column: &Column) -> Fit {
-    let heading = &column.heading.replace("Address", " address");
-    let is_bare = count_others(heading, &[RECIPIENT, ACCOUNT, "pay payment payout send tally"]) == 0;
+    let heading = &column.heading.replace("Address", " address").replace("Wallet", " wallet");
+    let names_payer = has_word(heading, &[PAYER]) && count_others(heading, &[PAYER]) < 3;
+    let is_bare = count_others(heading, &[RECIPIENT, ACCOUNT, "pay paid payment payout send tally"]) == 0;
     // A period has a column `to` too, and an amount may be `to pay`.
-    let has_dates = column.has(|cell| cell.starts_with(char::is_numeric) && !looks_like_number(cell));
-    let has_other_sense = heading.eq_ignore_ascii_case(if has_dates { "to" } else { "to pay" });
+    let has_other_sense = heading.eq_ignore_ascii_case(if column.has(looks_like_date) { "to" } else { "to pay" });
 
-    if has_word(heading, &[PAYER, NOTE]) && !has_word(heading, &["received"]) {
+    if has_word(heading, &[NOTE]) || (names_payer && !heading.eq_ignore_ascii_case("received by")) {
         Fit::RuledOut
     } else if has_word(heading, &[RECIPIENT]) && is_bare && !has_other_sense {
         Fit::Plain
@@ -122,10 +122,11 @@ fn fit_as_recipient(column: &Column) -> Fit {
 
 fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> Result<Option<usize>, String> {
     let has_links = recipients.has(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()));
+    let is_payable = |heading: &str| ["to pay", "payout", "net"].contains(&heading.to_lowercase().as_str());
     let is_candidate = |column: &&Column| match fit_as_amount(column) {
         Fit::RuledOut => false,
         _ if has_links && names_other_quantity(column.heading) => false,
-        _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT, "pay payout net"]),
+        _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT]) || is_payable(column.heading),
     };
     let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
     let ruled_out = || columns.iter().find(|column| !has_links && column.has(looks_like_number));
@@ -133,14 +134,14 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
 
     // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
     let Column { heading, .. } = column;
-    let is_foreign = |other: &Column| has_word(other.heading, &[AMOUNT]) && names_currency(other.heading);
+    let is_one_word = words(heading).len() == 1 || count_others(heading, &[HARMLESS]) == 0;
     let is_in_tally = match fit_as_amount(column) {
-        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(is_foreign),
+        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(|part| names_currency(part.heading)),
         _ if has_links => {
             return Err(format!("both the links and '{heading}' may be the amount: call it 'amount' or 'note'"));
         }
         _ if heading.is_empty() || has_word(heading, &[AMOUNT]) || names_other_quantity(heading) => false,
-        fit => fit > Fit::RuledOut && count_others(heading, &["to"]) <= 1 && !may_have_factor(heading),
+        fit => fit > Fit::RuledOut && is_one_word && !has_unclear_unit(heading),
     };
     if !is_in_tally {
         return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it 'amount'"));
@@ -153,17 +154,17 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
 
 fn fit_as_amount(&Column { heading, .. }: &Column) -> Fit {
     let has_only = |lists: &[&str]| has_word(heading, lists) && count_others(heading, lists) == 0;
-    let has_two_units = has_word(heading, &["tally"]) && has_word(heading, &[NOTCH]);
+    let is_of_period = has_word(heading, &[TOTAL]) && has_date(heading);
     let names_amount = has_word(heading, &[AMOUNT]) && !has_word(heading, &["date"]);
 
-    if !names_amount && (heading.contains('#') || has_word(heading, &[IDENTIFIER, NOTE, NAME, PAYER])) {
+    if !names_amount && (has_word(heading, &["id no nr date"]) || has_only(&[IDENTIFIER, NOTE, NAME, PAYER])) {
         Fit::RuledOut
     } else if names_other_quantity(heading) && has_only(&[AMOUNT, HARMLESS, QUANTITY, CURRENCY]) {
         // It is never paid, but stays a candidate: beside `hours`, a `wage` may be that for one hour.
         Fit::Unknown
-    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !has_two_units && !may_have_factor(heading) {
+    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !is_of_period && !has_unclear_unit(heading) {
         Fit::Plain
-    } else if names_amount || has_only(&[HARMLESS, "net netto"]) {
+    } else if names_amount || has_only(&[HARMLESS]) || has_word(heading, &["net netto payable payout owed due"]) {
         Fit::Possible
     } else {
         Fit::Unknown
@@ -174,7 +175,7 @@ fn names_other_quantity(heading: &str) -> bool {
     heading.contains(['%', '#']) || has_word(heading, &[QUANTITY]) || names_currency(heading) || heading == "Sat"
 }
 
-/// As in `amount (1000)`.
-fn may_have_factor(heading: &str) -> bool {
-    heading.contains("000") || (heading.contains(char::is_numeric) && !has_date(heading))
+fn has_unclear_unit(heading: &str) -> bool {
+    let has_factor = heading.contains("000") || (heading.contains(char::is_numeric) && !has_date(heading));
+    has_factor || (has_word(heading, &["tally"]) && has_word(heading, &[NOTCH]))
 }

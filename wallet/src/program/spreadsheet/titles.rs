@@ -64,12 +64,10 @@ impl Sheet {
 
 /// Fails if a title names another unit than that of the amounts.
 pub fn check_unit(title: &str, is_in_notches: bool) -> Result<(), String> {
-    let problem = if names_currency(title) {
-        "names another currency: convert the amounts to TALLY, and remove it"
-    } else if has_word(title, &[NOTCH]) && !is_in_notches {
-        "names notches, but the amounts would be read as TALLY: call their column notches, or remove the title"
-    } else {
-        return Ok(());
+    let problem = match has_word(title, &[NOTCH]) && !is_in_notches {
+        _ if names_currency(title) => "names another currency: convert the amounts to TALLY, and remove it",
+        true => "names notches, but the amounts would be read as TALLY: call their column notches, or remove the title",
+        false => return Ok(()),
     };
     Err(format!("the title '{:.80}' {problem}", one_line(title)))
 }

@@ -8,7 +8,7 @@ pub const RECIPIENT: &str = "address adresse adres direccion indirizzo endereco 
 pub const ACCOUNT: &str = "wallet account konto link";
 pub const NAME: &str = "name nom nombre nome naam";
 pub const PERSON: &str = "who person user employee student member";
-pub const PAYER: &str = "from by sender senders sending payer debtor debit source origin my our own von absender \
+pub const PAYER: &str = "from by sender senders sending payer debtor debit source origin our von absender \
                          absenderadresse zahler auftraggeber expediteur payeur remitente mittente van отправитель";
 pub const NOTE: &str = "label note comment description notiz";
 pub const AMOUNT: &str = "amount amounts value sum total tally notch notches betrag summe montant importe monto \
@@ -17,12 +17,13 @@ pub const AMOUNT: &str = "amount amounts value sum total tally notch notches bet
 pub const HARMLESS: &str = "all in en to pay payment payout send due owed invoice";
 pub const IDENTIFIER: &str = "invoice rechnung facture factura order number no nr id reference ref date day year";
 /// The amount may follow from these numbers, but they are not the amount.
-pub const QUANTITY: &str = "fee tax vat balance quantity qty hours percent";
+pub const QUANTITY: &str = "fee tax vat balance quantity qty items days week hours percent";
 pub const TOTAL: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme insgesamt totale totaal \
                          somme suma razem итого всего 合计 总计";
 pub const NOTCH: &str = "notch notches";
 pub const UNIT: &str = "unit currency einheit wahrung devise moneda";
 pub const CURRENCY: &str = "eur euro euros usd dollar dollars gbp chf btc sats satoshi satoshis cent cents mtally";
+const LESSON: &str = "course class seminar lecture lesson workshop tutorial lab club meetup quiz exam project kurs";
 const WEEKDAY: &str = "mon tue wed thu fri sun monday tuesday wednesday thursday friday saturday sunday";
 const MONTH: &str = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july august \
                      september october november december";
@@ -51,18 +52,16 @@ pub fn has_date(text: &str) -> bool {
     has_word(text, &[WEEKDAY, MONTH]) || numbers.any(|year| year.len() == 4 && year.starts_with("20"))
 }
 
-/// By a word or by a sign. "Sat" may be a weekday, and "Bitcoin" the subject of the noun after it.
+/// By a word or by a sign. "Sat" may be a weekday, and "Bitcoin" the subject of a lesson.
 pub fn names_currency(text: &str) -> bool {
     let is_sign = |sign: char| "$¢£¥฿".contains(sign) || ('\u{20a0}'..='\u{20cf}').contains(&sign);
     let is_spelt_as_day = text.contains("Sat") && !text.contains("sat");
     let is_currency = |[before, word, after]: &[String; 3]| match word.as_str() {
         "sat" if before != "in" && is_spelt_as_day && text.contains("Sat ") && has_date(after) => false,
-        "sat" | "bitcoin" if is_among(before, &["in en units", AMOUNT, UNIT]) || is_among(after, &[AMOUNT, "per"]) => {
-            true
-        }
-        "sat" if is_spelt_as_day => text.contains("(Sat)") && !has_date(text),
-        "sat" => !(is_among(before, &[WEEKDAY]) || before.is_empty() && has_date(text)),
-        "bitcoin" => count_others(after, &[HARMLESS, "payments payouts payroll"]) == 0 || text.contains("coin)"),
+        "sat" if is_among(before, &["in en units", AMOUNT, UNIT]) || is_among(after, &[AMOUNT, "per"]) => true,
+        "sat" if is_among(before, &[WEEKDAY]) || (count_others(text, &[]) == 0 && !text.ends_with("sat")) => false,
+        "sat" => !is_spelt_as_day || text.contains("Sat)") || text.contains("Sat]"),
+        "bitcoin" => !is_among(after, &[LESSON]),
         _ => is_among(word, &[CURRENCY]),
     };
 

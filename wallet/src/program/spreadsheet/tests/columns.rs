@@ -38,6 +38,10 @@ fn clear_tables_are_paid() {
         "address,amount (EUR),amount (TALLY)|BOB,9,5",
         "address,total hours,tax amount,amount|BOB,8,1,5",
         "address,to pay|BOB,5",
+        "address,salary,pay period|BOB,5,May",
+        "name,amount,address (copy from wallet)|alice,5,BOB",
+        "SenderWallet,ReceiverName,amount|ALICE,bob,5",
+        "received from,received by,amount|ALICE,bob,5",
         "No.,Kto,Nagroda|1,bob,5",
     ] {
         pay_bob(table).expect(table);
@@ -66,6 +70,14 @@ fn unclear_tables_are_refused() {
         ("address,amount 2027 (1000)|BOB,7", "may not hold amounts"),
         ("address,amount (EUR),fee,total|BOB,6,1,7", "'total' may not hold amounts"),
         ("address,Lohn,Raum|BOB,\"1,200.50\",7", "both 'Lohn' and 'Raum'"),
+        ("address,price (EUR),qty,total|BOB,3,2,6", "'total' may not hold amounts"),
+        ("address,Amount Jan 2027 (Sat)|BOB,7", "may not hold amounts"),
+        ("address,May PLN|BOB,7", "may not hold amounts"),
+        ("address,room,pay by Friday|BOB,7,5", "both 'room' and"),
+        ("address,day rate,shifts|BOB,2.5,2", "both 'day rate' and"),
+        ("address,total 2026,Jan 2027|BOB,60,5", "both 'total 2026' and"),
+        ("address,total,net salary|BOB,7,5", "both 'total' and"),
+        ("recipient name,approver,amount|bob,ALICE,5", "both 'recipient name' and"),
         ("address,hours,wage|BOB,2,2.5", "both 'hours' and 'wage'"),
         ("student,amount,tutor|bbo,5,alice", "both 'student' and 'tutor'"),
         ("tutor,name,amount|alice,bbo,5", "both 'tutor' and 'name'"),
@@ -101,6 +113,8 @@ fn dates_are_ordinary_in_headings_and_columns() {
         "name,amount,02.01.2027|bob,5,x",
         "address,Amount Sat 2 Jan 2027|BOB,5",
         "date,day,name,amount|2027-01-02,Sat,bob,5",
+        "weekday,worker,amount|Sat,bob,5",
+        "address,from,to,amount|BOB,Mon,Fri,5",
         "Datum;Adresse;Lohn|02.01.2027;BOB;5",
         "address,from,to,value date,amount|BOB,1/1/27,31/1/27,20270201,5",
         "From,2027-01-01,to,2027-01-31|name,amount|bob,5",
@@ -119,9 +133,9 @@ fn titles_tell_weekdays_and_subjects_from_units() {
         below(title).expect(title);
     }
 
-    let satoshis = ["Sat 2 Jan, in sat", "Sat 2 Jan: payroll (sat)", "Payroll (Sat)", "May 2027, sat", "Unit,Sat"];
+    let satoshis = ["Sat 2 Jan, in sat", "Sat 2 Jan: payroll (sat)", "May wages [Sat]", "May 2027, sat", "Unit,Sat"];
     for title in
-        satoshis.into_iter().chain(["Payroll (BTC)", "Paid in Bitcoin today", "Wages (Bitcoin) final", "Bitcoin"])
+        satoshis.into_iter().chain(["Payroll (BTC)", "Paid in Bitcoin today", "Wages (Bitcoin) final", "Bitcoin wages"])
     {
         assert!(below(title).expect_err(title).contains("names another currency"), "{title}");
     }
