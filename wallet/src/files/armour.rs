@@ -113,7 +113,7 @@ fn blocks_in(kind: Kind, text: &str) -> Result<Blocks, ArmourError> {
     let text = plain(text);
     let mut rest = text.as_str();
     let mut contents = Vec::new();
-    let mut has_other_text = false;
+    let mut other_texts = Vec::new();
 
     while let Some((before, block)) = split_at_heading(rest, "BEGIN", kind) {
         let number = contents.len() + 1;
@@ -125,7 +125,7 @@ fn blocks_in(kind: Kind, text: &str) -> Result<Blocks, ArmourError> {
         let (lines, after) =
             split_at_heading(block, "END", kind).ok_or(ArmourError::CutOff { title }).map_err(locate)?;
         contents.push(content_of(lines).map_err(locate)?);
-        has_other_text |= !is_blank(before);
+        other_texts.push(before);
         // The last hyphen may also begin the next heading, if the line break between them is lost.
         rest = &text[text.len() - after.len() - 1..];
     }
@@ -133,9 +133,14 @@ fn blocks_in(kind: Kind, text: &str) -> Result<Blocks, ArmourError> {
         return Err(ArmourError::Missing { title });
     }
 
+    other_texts.push(rest);
+    if let Some(index) = other_texts.iter().position(|text| split_at_heading(text, "END", kind).is_some()) {
+        return Err(ArmourError::InBlock { number: index + 1, source: Box::new(ArmourError::Missing { title }) });
+    }
+
     let mut seen = BTreeSet::new();
     contents.retain(|content| seen.insert(sha256d(content)));
-    Ok(Blocks { contents, has_other_text: has_other_text || !is_blank(rest) })
+    Ok(Blocks { contents, has_other_text: !other_texts.into_iter().all(is_blank) })
 }
 
 fn is_blank(text: &str) -> bool {

@@ -26,8 +26,8 @@ pub struct SavedPhrase {
     pub words: Zeroizing<String>,
     pub extension: Option<Zeroizing<String>>,
     /// `create` only says that there is one.
-    #[serde(skip)]
-    pub lacks_extension: bool,
+    #[serde(default)]
+    pub needs_extension: bool,
 }
 
 impl SavedPhrase {
@@ -51,7 +51,7 @@ impl SavedPhrase {
         }
 
         let extension = extension.lines().next().map(|line| Zeroizing::new(line.to_owned()));
-        Ok(SavedPhrase { words, extension, lacks_extension: text.contains(NEEDS_EXTENSION) })
+        Ok(SavedPhrase { words, extension, needs_extension: text.contains(NEEDS_EXTENSION) })
     }
 }
 

@@ -55,8 +55,11 @@ fn a_quoted_transaction_hides_no_other() {
         files.run(line).fails_with(1, &both);
     }
 
-    files.reply_with(&files.read("other")[..200]);
-    files.run("sign mail --yes").fails_with(1, "block 2");
+    let other = files.read("other");
+    for part in [&other[..200], &other[200..]] {
+        files.reply_with(part);
+        files.run("sign mail --yes").fails_with(1, "block 2");
+    }
 }
 
 #[test]

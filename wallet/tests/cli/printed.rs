@@ -17,8 +17,10 @@ fn every_printed_phrase_restores_its_wallet() {
     fs::write(home.path("extension"), "zoo  zoo \"Zoë\"").unwrap();
     let create = "create --no-passphrase --network network.toml";
 
-    let incomplete = output(&home, &format!("-w extended {create} --extension-file extension"), "");
-    home.restore("none", &node, &incomplete).fails_with(2, "--extension");
+    for form in ["", "--json"] {
+        let incomplete = output(&home, &format!("-w extended{form} {create} --extension-file extension {form}"), "");
+        home.restore("none", &node, &incomplete).fails_with(2, "--extension");
+    }
 
     let commands = [("text", create, ""), ("json", create, "--json")];
     let commands = commands.into_iter().chain(["", "--json"].map(|form| ("extended", "words --yes", form)));

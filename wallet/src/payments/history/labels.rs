@@ -75,7 +75,7 @@ impl<'a> Labels<'a> {
     fn of_output(&self, entry: &Entry, coin: Option<OutPoint>, lock: &LockHash) -> Option<&'a Label> {
         let state = self.wallet.file.state();
         let is_after = |row: &Option<Height>| row.is_some() && (entry.height.is_none() || entry.height > *row);
-        let counts = !entry.is_ours || self.first_rows.get(lock).is_none_or(is_after);
+        let counts = self.first_rows.get(lock).is_none_or(is_after);
 
         coin.and_then(|coin| state.coin_labels.get(&coin)).or(state.address_labels.get(lock).filter(|_| counts))
     }

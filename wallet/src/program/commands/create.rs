@@ -70,6 +70,9 @@ struct Made<'a> {
     /// New words.
     #[serde(skip_serializing_if = "Option::is_none")]
     words: Option<Zeroizing<String>>,
+    /// Whether the new words have a BIP 39 passphrase.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    needs_extension: bool,
     address: Address,
     /// For old words: whether a node answered, so that the payments are known.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -102,7 +105,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
             format!("{begin}, to watch only: it shows everything and can sign nothing.\nThe next address: {address}");
         return Ok(Printed::new(
             context,
-            &Made { file, network, words: None, address, synced: None, rests: Vec::new() },
+            &Made { file, network, words: None, needs_extension: false, address, synced: None, rests: Vec::new() },
             text,
         ));
     };
@@ -122,7 +125,8 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let text = format!("{begin}.\n\n{warning}\n\n{rest}");
     let terminal_text = format!("{begin}.\n\n{}\n\n{rest}", warning.replace('\n', " "));
 
-    let made = Made { file, network, words: Some(words), address, synced: None, rests: Vec::new() };
+    let needs_extension = !backup.extension.is_empty();
+    let made = Made { file, network, words: Some(words), needs_extension, address, synced: None, rests: Vec::new() };
     Ok(Printed::new(context, &made, text).on_terminal(terminal_text))
 }
 
@@ -190,7 +194,8 @@ pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     };
     let taken = examples_in(&rests.iter().map(rest).collect::<String>());
     let text = format!("Restored {} for {network}.\nThe next address: {address}{taken}", file.display());
-    Ok(Printed::new(context, &Made { file, network, words: None, address, synced: Some(synced), rests }, text))
+    let made = Made { file, network, words: None, needs_extension: false, address, synced: Some(synced), rests };
+    Ok(Printed::new(context, &made, text))
 }
 
 #[derive(Debug, Args)]

@@ -62,7 +62,7 @@ pub(super) fn read_backup(
     let extension = match saved.extension {
         Some(printed) if given.is_empty() || normal_spelling(&given) == normal_spelling(&printed) => printed,
         Some(_) => return refuse("the recovery phrase comes with another BIP 39 passphrase: give only the right one"),
-        None if saved.lacks_extension && given.is_empty() => {
+        None if saved.needs_extension && given.is_empty() => {
             return refuse("this recovery phrase also needs its BIP 39 passphrase: add --extension");
         }
         None => given,

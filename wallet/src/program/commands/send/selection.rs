@@ -68,12 +68,11 @@ pub(super) fn select_coins(
         parents: Parents::default(),
     };
     let mut planner = Planner { synced, ledger: online.wallet.ledger(), nodes: &mut online.nodes, pricing };
-    let priced = match agreement.as_ref().zip(earlier.map(|order| order.reference())) {
-        Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins)?,
-        None => planner
-            .plan_conflicting(&conflicting, target, &spendable.coins)
-            .map_err(|error| error.with_withheld(spendable.withheld))?,
+    let planned = match agreement.as_ref().zip(earlier.map(|order| order.reference())) {
+        Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins),
+        None => planner.plan_conflicting(&conflicting, target, &spendable.coins),
     };
+    let priced = planned.map_err(|error| error.with_withheld(spendable.withheld))?;
     warn_if_held_back(context, &mut online.nodes, &priced);
     let PricedPayment { payment, price } = priced;
 
@@ -81,8 +80,7 @@ pub(super) fn select_coins(
     let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
     let names = context.readable_names();
     let mut summary = summary(&online.wallet, &names, &payment, &payees, &price, &spendable);
-    summary
-        .extend(left.iter().flatten().map(|sum| format!("{} TALLY stay in the wallet: {}.", sum.amount, sum.reason)));
+    summary.extend(left.iter().flatten().map(left_line));
     match replaced.last() {
         Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
         None => summary.extend(reused(&online.wallet, synced, &names, &payees)),
@@ -211,6 +209,10 @@ fn reused(wallet: &Wallet, synced: &SyncedState, names: &Names, payees: &[Payee]
         ))
     };
     payees.iter().map(|payee| &payee.address).filter(|address| seen.insert(address.lock)).filter_map(warning).collect()
+}
+
+fn left_line(WithheldSum { amount, reason }: &WithheldSum) -> String {
+    format!("{amount} TALLY stay in the wallet: {reason}.")
 }
 
 /// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
