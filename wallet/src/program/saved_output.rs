@@ -36,7 +36,11 @@ impl SavedPhrase {
             return Ok(saved);
         }
 
-        let (text, extension) = text.split_once(BEFORE_EXTENSION).unwrap_or((text, ""));
+        // Editors write no-break spaces. BIP 39 treats them as spaces too.
+        let mut plain = Zeroizing::new(String::with_capacity(text.len()));
+        plain.extend(text.chars().map(|sign| if sign == '\u{a0}' { ' ' } else { sign }));
+
+        let (text, extension) = plain.split_once(BEFORE_EXTENSION).unwrap_or((&plain, ""));
         if extension.trim_end().contains('\n') {
             let problem =
                 "there is more text after the BIP 39 passphrase: keep the passphrase on one line, and remove the rest";

@@ -26,7 +26,8 @@ fn every_printed_phrase_restores_its_wallet() {
     let commands = commands.into_iter().chain(["", "--json"].map(|form| ("extended", "words --yes", form)));
     for (wallet, command, form) in commands {
         let copy = format!("copy-of-{wallet}{form}");
-        home.restore(&copy, &node, &output(&home, &format!("-w {wallet} {command} {form}"), "")).json();
+        let printed = output(&home, &format!("-w {wallet} {command} {form}"), "");
+        home.restore(&copy, &node, &printed.replace("recovery phrase", "recovery\u{a0}phrase")).json();
         assert_eq!(output(&home, &format!("-w {copy} xpub"), ""), output(&home, &format!("-w {wallet} xpub"), ""));
     }
 }
