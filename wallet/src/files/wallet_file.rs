@@ -212,7 +212,8 @@ impl WalletFile {
         &self.state
     }
 
-    /// The index of the address that a plain `wallet address` has last shown. Files of earlier versions lack it.
+    /// The index of the address that a plain `wallet address` has last shown. A file of an earlier version lacks it,
+    /// until this version shows such an address or labels one.
     pub fn current_address(&self) -> Option<u32> {
         self.current_address
     }
@@ -304,6 +305,10 @@ impl WalletFile {
 
     /// Adds changes in memory, for the next write. Returns whether they made a difference.
     pub fn postpone(&mut self, changes: &ChangeSet) -> bool {
+        if changes.address_labels.values().any(Option::is_some) {
+            self.current_address.get_or_insert(self.state.rows.receive.next_unused());
+        }
+
         self.unwritten.merge(changes.clone());
         let is_new = self.state.apply(changes);
         self.is_ahead |= is_new;
@@ -351,7 +356,7 @@ impl WalletFile {
 
         self.stamp = newest.stamp();
         self.state = self.entered(state);
-        self.current_address = current_address;
+        self.current_address = current_address.or(self.current_address);
         self.is_ahead = self.state.apply(&self.unwritten);
         Ok(())
     }

@@ -52,6 +52,11 @@ impl EventPrinter {
                 "{}. A payment into a contract does not pay for a stranger's transaction",
                 held_back_text(&held_back)
             )),
+            WalletEvent::AddressHasLabel => self.notices.warning(format_args!(
+                "this address has a label, which every payment to it gets; `{} address --new` shows one for another \
+                 payer",
+                self.command
+            )),
             WalletEvent::AddressReused => self.notices.warning(format_args!(
                 "this address was given out before. A new one would come after {GAP_LIMIT} unused addresses, where a \
                  wallet restored from the recovery phrase does not look; `{} address --new` shows one anyway",

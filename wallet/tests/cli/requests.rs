@@ -60,3 +60,18 @@ fn a_restore_finds_the_plain_address() {
     home.restore("copy", &node, &home.run(&["-w", "alice", "words", "--yes"]).stdout).json();
     assert_eq!(home.run(&["-w", "copy", "balance", "--json"]).json()["confirmed"], 7_000);
 }
+
+#[test]
+fn an_upgrade_keeps_a_labelled_address_and_warns() {
+    let home = Home::new();
+    std::fs::write(home.path("alice"), include_str!("../vectors/version-7-open-request.wallet")).unwrap();
+    std::fs::write(home.path("alice.toml"), "[[rpc]]\nurl = '127.0.0.1:0'").unwrap();
+    let rent = address(&home, &["receive", "--label", "rent"]);
+
+    let kept = home.run(&["-w", "alice", "address"]);
+    assert_eq!(kept.stdout.trim(), rent);
+    assert!(kept.stderr.contains("warning: this address has a label"), "{kept:?}");
+
+    let annas = address(&home, &["receive", "--label", "Anna"]);
+    assert!(![rent, annas].contains(&address(&home, &["address"])));
+}

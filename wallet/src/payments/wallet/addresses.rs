@@ -80,6 +80,14 @@ impl Wallet {
 
         let keychain = self.file.state().rows.receive;
         let reach = self.reach(Keychain::Receive);
+
+        // Earlier versions labelled the very address that they showed to everybody. An upgrade does not change it.
+        let inherited = KeyPath { keychain: Keychain::Receive, index: keychain.next_unused() };
+        if self.file.current_address().is_none() && inherited.index < reach && self.has_label(inherited) {
+            self.events.emit(WalletEvent::AddressHasLabel);
+            return self.address_at(inherited);
+        }
+
         let paid = self.paid();
         // Without a node, the wallet may only know which address was the last to be paid.
         let may_be_paid = |index: u32| match self.chain.ledger.blocks.is_empty() {
@@ -87,7 +95,7 @@ impl Wallet {
             false => index + 1 == keychain.used,
         };
 
-        let shown = self.file.current_address().unwrap_or(keychain.next_unused());
+        let shown = self.file.current_address().unwrap_or(inherited.index);
         let free = [shown]
             .into_iter()
             .chain(keychain.next_new()..reach)
