@@ -105,11 +105,12 @@ fn find_recipients(columns: &[Column], names: &Names) -> Result<usize, String> {
 fn fit_as_recipient(column: &Column) -> Fit {
     let heading = &column.heading.replace("Address", " address").replace("Wallet", " wallet");
     let names_payer = has_word(heading, &[PAYER]) && count_others(heading, &[PAYER]) < 3;
+    let names_payer = (names_payer && !heading.eq_ignore_ascii_case("received by")) || words(heading) == ["de"];
     let is_bare = count_others(heading, &[RECIPIENT, ACCOUNT, "pay paid payment payout send tally"]) == 0;
     // A period has a column `to` too, and an amount may be `to pay`.
     let has_other_sense = heading.eq_ignore_ascii_case(if column.has(looks_like_date) { "to" } else { "to pay" });
 
-    if has_word(heading, &[NOTE]) || (names_payer && !heading.eq_ignore_ascii_case("received by")) {
+    if has_word(heading, &[NOTE]) || names_payer {
         Fit::RuledOut
     } else if has_word(heading, &[RECIPIENT]) && is_bare && !has_other_sense {
         Fit::Plain
@@ -122,7 +123,7 @@ fn fit_as_recipient(column: &Column) -> Fit {
 
 fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> Result<Option<usize>, String> {
     let has_links = recipients.has(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()));
-    let is_payable = |heading: &str| ["to pay", "payout", "net"].contains(&heading.to_lowercase().as_str());
+    let is_payable = |heading: &str| ["to pay", "payout", "net", "wage", "salary"].contains(&&*heading.to_lowercase());
     let is_candidate = |column: &&Column| match fit_as_amount(column) {
         Fit::RuledOut => false,
         _ if has_links && names_other_quantity(column.heading) => false,
@@ -134,14 +135,14 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
 
     // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
     let Column { heading, .. } = column;
-    let is_one_word = words(heading).len() == 1 || count_others(heading, &[HARMLESS]) == 0;
+    let is_bare = words(heading).len() == 1 || count_others(heading, &[AMOUNT, HARMLESS]) == 0;
     let is_in_tally = match fit_as_amount(column) {
         Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(|part| names_currency(part.heading)),
         _ if has_links => {
             return Err(format!("both the links and '{heading}' may be the amount: call it 'amount' or 'note'"));
         }
-        _ if heading.is_empty() || has_word(heading, &[AMOUNT]) || names_other_quantity(heading) => false,
-        fit => fit > Fit::RuledOut && is_one_word && !has_unclear_unit(heading),
+        _ if heading.is_empty() || names_other_quantity(heading) => false,
+        fit => fit > Fit::RuledOut && is_bare && !has_unclear_unit(heading),
     };
     if !is_in_tally {
         return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it 'amount'"));
@@ -154,15 +155,14 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
 
 fn fit_as_amount(&Column { heading, .. }: &Column) -> Fit {
     let has_only = |lists: &[&str]| has_word(heading, lists) && count_others(heading, lists) == 0;
-    let is_of_period = has_word(heading, &[TOTAL]) && has_date(heading);
     let names_amount = has_word(heading, &[AMOUNT]) && !has_word(heading, &["date"]);
 
     if !names_amount && (has_word(heading, &["id no nr date"]) || has_only(&[IDENTIFIER, NOTE, NAME, PAYER])) {
         Fit::RuledOut
-    } else if names_other_quantity(heading) && has_only(&[AMOUNT, HARMLESS, QUANTITY, CURRENCY]) {
+    } else if names_other_quantity(heading) && has_only(&[AMOUNT, "all in en", QUANTITY, CURRENCY]) {
         // It is never paid, but stays a candidate: beside `hours`, a `wage` may be that for one hour.
         Fit::Unknown
-    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !is_of_period && !has_unclear_unit(heading) {
+    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !has_date(heading) && !has_unclear_unit(heading) {
         Fit::Plain
     } else if names_amount || has_only(&[HARMLESS]) || has_word(heading, &["net netto payable payout owed due"]) {
         Fit::Possible

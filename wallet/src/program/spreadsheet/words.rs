@@ -59,7 +59,8 @@ pub fn names_currency(text: &str) -> bool {
     let is_currency = |[before, word, after]: &[String; 3]| match word.as_str() {
         "sat" if before != "in" && is_spelt_as_day && text.contains("Sat ") && has_date(after) => false,
         "sat" if is_among(before, &["in en units", AMOUNT, UNIT]) || is_among(after, &[AMOUNT, "per"]) => true,
-        "sat" if is_among(before, &[WEEKDAY]) || (count_others(text, &[]) == 0 && !text.ends_with("sat")) => false,
+        "sat" if is_among(before, &[WEEKDAY]) => false,
+        "sat" if count_others(text, &[]) == 0 && (is_spelt_as_day || before.is_empty()) => false,
         "sat" => !is_spelt_as_day || text.contains("Sat)") || text.contains("Sat]"),
         "bitcoin" => !is_among(after, &[LESSON]),
         _ => is_among(word, &[CURRENCY]),

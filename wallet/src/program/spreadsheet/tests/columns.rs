@@ -24,6 +24,7 @@ fn pay_bob(table: &str) -> Result<Option<String>, String> {
 fn clear_tables_are_paid() {
     for table in [
         "sender,receiver,amount|alice,bob,5",
+        "De,Para,Valor|ALICE,bob,5",
         "Von;An;Betrag|alice;bob;5",
         "approved by,name,amount|alice,bob,5",
         "from address,to,amount|ALICE,bob,5",
@@ -78,6 +79,10 @@ fn unclear_tables_are_refused() {
         ("address,total 2026,Jan 2027|BOB,60,5", "both 'total 2026' and"),
         ("address,total,net salary|BOB,7,5", "both 'total' and"),
         ("recipient name,approver,amount|bob,ALICE,5", "both 'recipient name' and"),
+        ("address,amount Dec,January|BOB,60,5", "both 'amount Dec' and"),
+        ("address,total,balance due|BOB,7,5", "both 'total' and"),
+        ("address,wage,room|BOB,five,7", "both 'wage' and"),
+        ("address,Jan 2027 SAT|BOB,7", "may not hold amounts"),
         ("address,hours,wage|BOB,2,2.5", "both 'hours' and 'wage'"),
         ("student,amount,tutor|bbo,5,alice", "both 'student' and 'tutor'"),
         ("tutor,name,amount|alice,bbo,5", "both 'tutor' and 'name'"),
