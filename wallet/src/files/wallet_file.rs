@@ -213,7 +213,7 @@ impl WalletFile {
     }
 
     /// The index of the address that a plain `wallet address` has last shown. A file of an earlier version lacks it,
-    /// until this version shows such an address or labels one.
+    /// until this version shows such an address, labels one, or finds a new one paid.
     pub fn current_address(&self) -> Option<u32> {
         self.current_address
     }
@@ -305,8 +305,10 @@ impl WalletFile {
 
     /// Adds changes in memory, for the next write. Returns whether they made a difference.
     pub fn postpone(&mut self, changes: &ChangeSet) -> bool {
-        if changes.address_labels.values().any(Option::is_some) {
-            self.current_address.get_or_insert(self.state.rows.receive.next_unused());
+        // From here on, a label on the next address no longer means that an earlier version showed it to everybody.
+        let used = self.state.rows.receive.used;
+        if changes.rows.receive.used > used || changes.address_labels.values().any(Option::is_some) {
+            self.current_address.get_or_insert(used.max(changes.rows.receive.used));
         }
 
         self.unwritten.merge(changes.clone());

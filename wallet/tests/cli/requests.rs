@@ -62,16 +62,21 @@ fn a_restore_finds_the_plain_address() {
 }
 
 #[test]
-fn an_upgrade_keeps_a_labelled_address_and_warns() {
-    let home = Home::new();
-    std::fs::write(home.path("alice"), include_str!("../vectors/version-7-open-request.wallet")).unwrap();
-    std::fs::write(home.path("alice.toml"), "[[rpc]]\nurl = '127.0.0.1:0'").unwrap();
-    let rent = address(&home, &["receive", "--label", "rent"]);
+fn an_upgrade_keeps_one_labelled_address_and_warns() {
+    for is_paid in [true, false] {
+        let (home, node, ..) = two_wallets("upgrade");
+        std::fs::write(home.path("alice"), include_str!("../vectors/version-7-open-requests.wallet")).unwrap();
+        let mut labelled = ["rent", "power"].map(|label| address(&home, &["receive", "--label", label])).to_vec();
 
-    let kept = home.run(&["-w", "alice", "address"]);
-    assert_eq!(kept.stdout.trim(), rent);
-    assert!(kept.stderr.contains("warning: this address has a label"), "{kept:?}");
+        let kept = home.run(&["-w", "alice", "address"]);
+        assert_eq!(kept.stdout.trim(), labelled[0]);
+        assert!(kept.stderr.contains("warning: this address has a label"), "{kept:?}");
 
-    let annas = address(&home, &["receive", "--label", "Anna"]);
-    assert!(![rent, annas].contains(&address(&home, &["address"])));
+        if is_paid {
+            node.pay(&labelled[0], 1_000, Some(40), false);
+        } else {
+            labelled.push(address(&home, &["receive", "--label", "Anna"]));
+        }
+        assert!(!labelled.contains(&address(&home, &["address"])));
+    }
 }
