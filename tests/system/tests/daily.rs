@@ -81,7 +81,7 @@ fn views_show_a_memo_as_it_is() {
 
     user.sees("wallet partial create bob 1 --memo `wallet` --output draft", &[]);
     user.sees("wallet sign draft --yes --output draft", &["Memo: `wallet`"]);
-    let txid = user.json("wallet broadcast draft")["txid"].clone();
+    let txid = user.json("wallet partial broadcast draft")["txid"].clone();
     user.sees(&format!("show {}", txid.as_str().unwrap()), &["Memo: `wallet`"]);
 }
 
