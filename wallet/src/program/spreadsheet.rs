@@ -67,7 +67,8 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
         }
     };
 
-    let is_total = |row: &TableRow| has_word(&row.cells.join(" "), &[TOTAL]) && !has_recipient(row, names);
+    let first_text = |row: &TableRow| row.cells.iter().find(|cell| !cell.is_empty()).cloned().unwrap_or_default();
+    let is_total = |row: &TableRow| has_word(&first_text(row), &[TOTAL]) && !has_recipient(row, names);
     let mut payees = Vec::new();
     let mut first_error = None;
     let mut wrong_lines = Vec::new();

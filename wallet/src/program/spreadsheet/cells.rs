@@ -8,7 +8,7 @@ use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
 
 /// A shorter word is not an address, even a mistyped one.
-const SHORTEST_ADDRESS: usize = 35;
+const SHORTEST_ADDRESS: usize = 30;
 
 pub fn is_known_name(cell: &str, names: &Names) -> bool {
     cell.parse().is_ok_and(|name| !names.addresses_of(&name).is_empty())
@@ -41,7 +41,7 @@ pub fn is_whole_number(cell: &str) -> bool {
 pub fn read_amount(text: &str, is_in_notches: bool, has_commas: bool) -> Result<SendAmount, String> {
     let (whole, rest) = text.split_once([',', '.']).unwrap_or_default();
     let has_two_parts = is_whole_number(whole) && is_whole_number(rest);
-    let may_be_thousands = has_two_parts && rest.len() == 3 && !whole.starts_with('0');
+    let may_be_thousands = has_two_parts && rest.len() == 3 && whole != "0";
     let has_two_readings = may_be_thousands && has_commas && (whole.len() <= 3 || text.contains(','));
 
     let problem = match is_in_notches && text.ends_with(char::is_numeric) {

@@ -131,10 +131,9 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
     };
     let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
     let ruled_out = || columns.iter().find(|column| !has_links && column.has(looks_like_number));
-    let Some(column) = chosen.or_else(ruled_out) else { return Ok(None) };
+    let Some(column @ Column { heading, .. }) = chosen.or_else(ruled_out) else { return Ok(None) };
 
     // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
-    let Column { heading, .. } = column;
     let is_bare = words(heading).len() == 1 || count_others(heading, &[AMOUNT, HARMLESS]) == 0;
     let is_in_tally = match fit_as_amount(column) {
         Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(|part| names_currency(part.heading)),

@@ -43,8 +43,8 @@ pub fn has_word(text: &str, lists: &[&str]) -> bool {
 
 /// The words that are neither in these lists nor part of a date.
 pub fn count_others(text: &str, lists: &[&str]) -> usize {
-    let is_of_date = |word: &str| has_date(text) && is_among(word, &[WEEKDAY, MONTH, "sat"]);
-    words(text).iter().filter(|word| !is_among(word, lists) && !is_of_date(word)).count()
+    let date_words: &[&str] = if has_date(text) { &[WEEKDAY, MONTH, "sat"] } else { &[] };
+    words(text).iter().filter(|word| !is_among(word, lists) && !is_among(word, date_words)).count()
 }
 
 pub fn has_date(text: &str) -> bool {
@@ -56,11 +56,12 @@ pub fn has_date(text: &str) -> bool {
 pub fn names_currency(text: &str) -> bool {
     let is_sign = |sign: char| "$¢£¥฿".contains(sign) || ('\u{20a0}'..='\u{20cf}').contains(&sign);
     let is_spelt_as_day = text.contains("Sat") && !text.contains("sat");
+    let is_only_date = count_others(text, &[]) == 0;
     let is_currency = |[before, word, after]: &[String; 3]| match word.as_str() {
         "sat" if before != "in" && is_spelt_as_day && text.contains("Sat ") && has_date(after) => false,
         "sat" if is_among(before, &["in en units", AMOUNT, UNIT]) || is_among(after, &[AMOUNT, "per"]) => true,
         "sat" if is_among(before, &[WEEKDAY]) => false,
-        "sat" if count_others(text, &[]) == 0 && (is_spelt_as_day || before.is_empty()) => false,
+        "sat" if is_only_date && (is_spelt_as_day || before.is_empty()) => false,
         "sat" => !is_spelt_as_day || text.contains("Sat)") || text.contains("Sat]"),
         "bitcoin" => !is_among(after, &[LESSON]),
         _ => is_among(word, &[CURRENCY]),
