@@ -183,6 +183,8 @@ pub(super) struct Buffers {
     pub current: Buffer,
     /// That of the last flush. When it is in the index, it still saves reads of young coins, which are spent most.
     flushed: Option<Arc<Buffer>>,
+    /// Whether the index still lacks the changes of `flushed`.
+    is_flushing: bool,
 }
 
 impl Buffers {
@@ -195,7 +197,13 @@ impl Buffers {
         let log = std::mem::take(&mut buffer.log);
         let buffer = Arc::new(buffer);
         self.flushed = Some(Arc::clone(&buffer));
+        self.is_flushing = true;
         Some((buffer, log))
+    }
+
+    /// Notes that the index has the changes from [`Buffers::take`].
+    pub fn finish_flush(&mut self) {
+        self.is_flushing = false;
     }
 
     /// The answer of the latest changes that have one.
@@ -211,8 +219,11 @@ impl Buffers {
         self.find(|buffer| buffer.stats.clone())
     }
 
+    /// The place of a record that is not in the index yet. After the flush only the index can answer, because pruning
+    /// removes places there.
     pub fn place(&self, kind: Kind, hash: &BlockHash) -> Option<Place> {
-        self.find(|buffer| buffer.places.get(&(kind, *hash)).copied())
+        let place_in = |buffer: &Buffer| buffer.places.get(&(kind, *hash)).copied();
+        if self.is_flushing { self.find(place_in) } else { place_in(&self.current) }
     }
 }
 

@@ -117,10 +117,14 @@ impl Inner {
                 batch.remove(Table::Places, key);
             }
         }
+
         let mut meta = self.read_meta().clone();
         // A block without its undo data cannot be verified, shown in full or taken off the chain.
         meta.blocks_from = meta.blocks_from.max(highest.next());
         self.commit(batch, meta)?;
+
+        // A client may have asked for one of the deleted blocks.
+        lock(&self.recent).clear();
         self.files(kind).remove(number)?;
         lock(&self.file_heights).remove(&(kind, number));
         tracing::info!(file = kind.file_name(number), height = highest.get(), "pruned: blocks up to this height");

@@ -102,7 +102,10 @@ impl Store {
             meta.tip = buffer.tip;
             meta.stats = buffer.stats.as_ref().map_or(meta.stats, CoinFigures::get);
         }
-        inner.commit_described(&Rows::of(inner, &buffer, log, &meta)?, meta)
+        inner.commit_described(&Rows::of(inner, &buffer, log, &meta)?, meta)?;
+
+        lock(&inner.buffers).finish_flush();
+        Ok(())
     }
 }
 

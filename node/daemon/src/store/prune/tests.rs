@@ -1,6 +1,8 @@
 use std::path::Path;
+use std::sync::Arc;
 
-use tally_node_core::testing::{self, branch_on};
+use tally_node_core::chain::store::ChainStore;
+use tally_node_core::testing::{self, add_block, branch_on, now};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
@@ -61,6 +63,46 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
     }
     assert_eq!(disk.chain.tip().height.get(), BLOCKS + 1);
     disk.store.check_index().unwrap();
+}
+
+/// In a fast sync, one flush has more blocks than pruning keeps.
+#[test]
+fn blocks_of_the_last_flush_are_pruned_too() {
+    let directory = TempDir::new().unwrap();
+    let mut disk = DiskChain::on(open(directory.path()).store);
+    for _ in 0..BLOCKS {
+        let block = Arc::new(disk.next().build());
+        add_block(&mut disk.chain, block, now()).unwrap();
+    }
+    while let Some(changes) = disk.chain.take_changes() {
+        disk.store.add(&changes).unwrap();
+    }
+    disk.store.flush().unwrap();
+
+    let first_file = disk.store.inner.blocks.path(0);
+    let content = std::fs::read(&first_file).unwrap();
+    disk.store.prune().unwrap();
+
+    let lowest_disconnectable =
+        (1..=BLOCKS).find(|height| disk.store.can_disconnect(&hash_at(&disk, *height)).unwrap());
+    assert_eq!(lowest_disconnectable, Some(disk.store.blocks_from().get()));
+
+    // A reader may come after the index has forgotten the blocks, and before their file is deleted.
+    std::fs::write(first_file, content).unwrap();
+    assert_eq!(disk.store.block(&hash_at(&disk, 1)).unwrap(), None);
+}
+
+#[test]
+fn a_recently_read_block_is_pruned_too() {
+    let directory = TempDir::new().unwrap();
+    let mut disk = DiskChain::on(open(directory.path()).store);
+    disk.mine(BLOCKS);
+    let first = hash_at(&disk, 1);
+    assert!(disk.store.block(&first).unwrap().is_some());
+
+    disk.store.prune().unwrap();
+    assert!(!disk.store.can_disconnect(&first).unwrap());
+    assert_eq!(disk.store.block(&first).unwrap(), None);
 }
 
 #[test]
