@@ -147,6 +147,30 @@ fn a_table_renames_no_earlier_payment() {
     let dump = run(&home, "alice", &["dump"]);
     assert!(dump.as_array().unwrap().iter().rev().map(|row| &row["label"]).eq(&names(&home, "alice")));
     assert!(home.run(&["-w", "alice", "labels", "export"]).stdout.contains(&format!("{bob}\",\"label\":\"June\"")));
+
+    for entry in &run(&home, "alice", &["history"]).as_array().unwrap()[..4] {
+        let shown = run(&home, "alice", &["transaction", entry["txid"].as_str().unwrap()]);
+        let paid = shown["outputs"].as_array().unwrap().iter().find(|output| output["address"] == bob).unwrap();
+        assert_eq!(paid["label"], entry["label"]);
+    }
+}
+
+#[test]
+fn labelling_a_coin_renames_no_other_payment() {
+    let (home, node, alice, bob) = two_wallets("coin");
+    node.pay(&bob, 10 * TALLY, Some(40), false);
+    run(&home, "alice", &["label", &alice, "Bob"]);
+    run(&home, "bob", &["send", &alice, "1", "--yes"]);
+    node.mine();
+
+    let txid = run(&home, "bob", &["send", &alice, "2", "--yes"])["txid"].as_str().unwrap().to_owned();
+    let shown = run(&home, "alice", &["transaction", &txid]);
+    let index = shown["outputs"].as_array().unwrap().iter().position(|output| output["address"] == alice).unwrap();
+    run(&home, "alice", &["label", &format!("{txid}:{index}"), "Bob"]);
+    assert_eq!(names(&home, "alice"), ["Bob", "Bob"]);
+
+    node.mine();
+    assert_eq!(names(&home, "alice"), ["Bob", "Bob"]);
 }
 
 #[test]

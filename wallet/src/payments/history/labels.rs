@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::Height;
+use tally_primitives::units::{Amount, Height};
 
 use super::details::{paid_by, read_details};
 use crate::ledger::{ChangeSet, Entry, Label};
@@ -41,7 +41,11 @@ impl<'a> Labels<'a> {
     pub fn new(wallet: &'a Wallet) -> Labels<'a> {
         let state = wallet.file.state();
         let labelled = wallet.ledger().find(&state.coin_labels.keys().map(|coin| coin.txid).collect());
-        let heights = BTreeMap::from_iter(labelled.into_iter().map(|record| (record.txid, record.height)));
+        let records = BTreeMap::from_iter(labelled.into_iter().map(|record| (record.txid, record)));
+        let is_own_payment = |txid: &Txid| match records.get(txid) {
+            Some(record) => record.spent > Amount::ZERO,
+            None => state.book.order_with(txid).is_some(),
+        };
 
         let mut first_rows = BTreeMap::new();
         for (coin, text) in &state.coin_labels {
@@ -49,8 +53,10 @@ impl<'a> Labels<'a> {
                 && let Ok(position) = details.outputs.binary_search_by_key(&coin.index, |(index, _)| *index)
                 && let (_, lock) = details.outputs[position]
                 && state.address_labels.get(&lock).is_some_and(|label| is_made_of(label, text))
+                // A coin that somebody else has paid is not a row.
+                && (wallet.chain.addresses.path_of(&lock).is_none() || is_own_payment(&coin.txid))
             {
-                let height = heights.get(&coin.txid).copied().flatten();
+                let height = records.get(&coin.txid).and_then(|record| record.height);
                 let first = first_rows.entry(lock).or_insert(height);
                 *first = [*first, height].into_iter().flatten().min();
             }
@@ -66,15 +72,16 @@ impl<'a> Labels<'a> {
 
         let mut names: Vec<String> = Vec::new();
         for (coin, lock) in paid_by(self.wallet, entry) {
-            let name = self.of_output(entry, coin, &lock).map(ToString::to_string);
+            let name = self.of_output(entry.height, coin, &lock).map(ToString::to_string);
             names.extend(name.filter(|name| !names.contains(name)));
         }
         (!names.is_empty()).then(|| few(&names, MAX_NAMES))
     }
 
-    fn of_output(&self, entry: &Entry, coin: Option<OutPoint>, lock: &LockHash) -> Option<&'a Label> {
+    /// `height` is that of the output's block, or `None` while it is unconfirmed.
+    pub fn of_output(&self, height: Option<Height>, coin: Option<OutPoint>, lock: &LockHash) -> Option<&'a Label> {
         let state = self.wallet.file.state();
-        let is_after = |row: &Option<Height>| row.is_some() && (entry.height.is_none() || entry.height > *row);
+        let is_after = |row: &Option<Height>| row.is_some() && (height.is_none() || height > *row);
         let counts = self.first_rows.get(lock).is_none_or(is_after);
 
         coin.and_then(|coin| state.coin_labels.get(&coin)).or(state.address_labels.get(lock).filter(|_| counts))
@@ -109,7 +116,7 @@ pub fn relabel_addresses(
         let labels = Labels::new(wallet);
         for entry in &earlier {
             for (coin, lock) in paid_by(wallet, entry).into_iter().filter(|(_, lock)| new.contains_key(lock)) {
-                let old = coin.zip(labels.of_output(entry, coin, &lock));
+                let old = coin.zip(labels.of_output(entry.height, coin, &lock));
                 changes.coin_labels.extend(old.map(|(coin, label)| (coin, Some(label.clone()))));
             }
         }

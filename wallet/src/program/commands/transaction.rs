@@ -134,19 +134,17 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let place = info.place.as_ref().filter(|place| place.in_active_chain);
     let owners = context.owners();
     let inputs = inputs_of(&mut wallet, &owners, snapshot, &info)?;
-    let mut outputs = Vec::new();
-    for output in &info.vout {
-        let coin = OutPoint { txid, index: output.n };
-        let part = part(&mut wallet, &owners, output, coin)?;
-        let state = match place {
+    let height = place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations)));
+    let mut outputs = outputs_of(&mut wallet, &owners, &info, height)?;
+    for (part, output) in outputs.iter_mut().zip(&info.vout) {
+        part.state = match place {
             _ if lost => Some(CoinState::Lost),
             None => Some(CoinState::Waiting),
-            Some(_) => is_unspent(&mut nodes, snapshot, coin, part.ours)
+            Some(_) => is_unspent(&mut nodes, snapshot, OutPoint { txid, index: output.n }, part.ours)
                 .map(|is_unspent| if is_unspent { CoinState::Unspent } else { CoinState::Spent }),
         };
-        outputs.push(Part { state, ..part });
     }
-    let height = place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations)));
+
     let shown = ShownTransaction {
         txid,
         label: wallet.file.state().transaction_labels.get(&txid).cloned(),
@@ -248,10 +246,28 @@ fn inputs_of(wallet: &mut Wallet, owners: &Owners, snapshot: &Snapshot, info: &T
         {
             let coin = OutPoint { txid: spend.txid, index: spend.vout };
             let height = snapshot.history.iter().find(|entry| entry.txid == coin.txid).and_then(|entry| entry.height);
-            inputs.push(Part { coin: Some(coin.to_string()), height, ..part(wallet, owners, output, coin)? });
+            let label = wallet.file.state().label_of_output(&coin, &output.lock).cloned();
+            inputs.push(Part { coin: Some(coin.to_string()), label, height, ..part(wallet, owners, output)? });
         }
     }
     Ok(inputs)
+}
+
+/// The outputs, with the labels that the history gives them.
+fn outputs_of(
+    wallet: &mut Wallet,
+    owners: &Owners,
+    info: &TransactionInfo,
+    height: Option<Height>,
+) -> Result<Vec<Part>> {
+    let mut parts: Vec<Part> = info.vout.iter().map(|output| part(wallet, owners, output)).collect::<Result<_>>()?;
+
+    let labels = history::Labels::new(wallet);
+    for (part, output) in parts.iter_mut().zip(&info.vout) {
+        let coin = OutPoint { txid: info.txid, index: output.n };
+        part.label = labels.of_output(height, Some(coin), &output.lock).cloned();
+    }
+    Ok(parts)
 }
 
 /// Whether a confirmed coin is unspent. Light mode knows that only of the wallet's own.
@@ -262,8 +278,8 @@ fn is_unspent(nodes: &mut Nodes, snapshot: &Snapshot, coin: OutPoint, is_ours: b
     (coin.index < MAX_ASKED).then(|| nodes.is_unspent(coin))?
 }
 
-/// Describes the output that created `coin`.
-fn part(wallet: &mut Wallet, owners: &Owners, output: &OutputInfo, coin: OutPoint) -> Result<Part> {
+/// What inputs and outputs have in common.
+fn part(wallet: &mut Wallet, owners: &Owners, output: &OutputInfo) -> Result<Part> {
     let ours = wallet.path_of(&output.lock)?.is_some();
     let state = wallet.file.state();
     Ok(Part {
@@ -271,7 +287,7 @@ fn part(wallet: &mut Wallet, owners: &Owners, output: &OutputInfo, coin: OutPoin
         address: output.address.clone(),
         value: output.value,
         ours,
-        label: state.label_of_output(&coin, &output.lock).cloned(),
+        label: None,
         policy: state.policies.get(&output.lock).map(|known| known.name.clone()),
         name: owners.of(&output.lock).cloned(),
         change: wallet.is_change(&output.lock),
