@@ -18,7 +18,7 @@ use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
-use cells::{is_whole_number, looks_like_number, read_amount};
+use cells::{is_other_unit, is_whole_number, looks_like_number, read_amount};
 use columns::Columns;
 use table::TableRow;
 use titles::{Sheet, has_recipient};
@@ -101,6 +101,7 @@ fn check_layout(row: &TableRow, sheet: &Sheet) -> Result<(), String> {
             format!("'{amount},{third}' may be one amount: write {amount}.{third}, or {NAME_COLUMNS}")
         }
         None if looks_like_number(third) => format!("both '{amount}' and '{third}' may be the amount: {NAME_COLUMNS}"),
+        None if is_other_unit(third) => format!("'{third}' may be a unit: convert the amount, or {NAME_COLUMNS}"),
         None if row.cells.len() > 3 => TOO_MANY_CELLS.to_owned(),
         None if address() > Some(0) => format!("the address is not in the first column: {NAME_COLUMNS}"),
         _ => return Ok(()),

@@ -2,7 +2,7 @@
 
 use tally_primitives::names::Names;
 
-use super::words::{CURRENCY, NOTCH, count_others, is_among, words};
+use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
@@ -29,8 +29,18 @@ pub fn looks_like_number(cell: &str) -> bool {
     (!number.is_empty() && !is_date && has_only_units) || is_rounded(cell) || parse_send_amount(cell).is_ok()
 }
 
+/// Such as "5 coins".
+pub fn has_any_unit(cell: &str) -> bool {
+    cell.starts_with(char::is_numeric) && cell.split(' ').next().is_some_and(looks_like_number) && !has_date(cell)
+}
+
 pub fn looks_like_date(cell: &str) -> bool {
     cell.contains(char::is_alphanumeric) && count_others(cell, &["sat"]) == 0 && !looks_like_number(cell)
+}
+
+/// "Satoshi" is more likely a person.
+pub fn is_other_unit(cell: &str) -> bool {
+    is_among(&cell.to_lowercase(), &[NOTCH, CURRENCY]) && !cell.eq_ignore_ascii_case("satoshi")
 }
 
 pub fn is_whole_number(cell: &str) -> bool {

@@ -2,7 +2,9 @@
 
 use tally_primitives::names::Names;
 
-use super::cells::{is_known_name, looks_like_address, looks_like_date, looks_like_number};
+use super::cells::{
+    has_any_unit, is_known_name, is_other_unit, looks_like_address, looks_like_date, looks_like_number,
+};
 use super::table::TableRow;
 use super::titles::check_unit;
 use super::words::{ACCOUNT, AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, PERSON, QUANTITY};
@@ -56,7 +58,8 @@ impl Columns {
         others.retain(|column| Some(column.index) != amount);
 
         for column in &others {
-            if has_word(column.heading, &[UNIT]) && column.has(|cell| !cell.eq_ignore_ascii_case("tally")) {
+            let is_unit = has_word(column.heading, &[UNIT]) && column.has(|cell| !cell.eq_ignore_ascii_case("tally"));
+            if is_unit || (column.has(is_other_unit) && !has_word(column.heading, &[NOTE, NAME])) {
                 return Err(format!("'{}' names another unit than TALLY: convert the amounts", column.heading));
             }
         }
@@ -99,12 +102,18 @@ fn find_recipients(columns: &[Column], names: &Names) -> Result<usize, String> {
         true => !has_addresses || has_word(column.heading, &[RECIPIENT]),
         false => !has_addresses && Some(column.index) == people,
     });
-    Ok(decide(candidates, fit_as_recipient, "address")?.ok_or("no column has recipients: call one 'address'")?.index)
+    let chosen =
+        decide(candidates, fit_as_recipient, "address")?.ok_or("no column has recipients: call one 'address'")?;
+
+    // A long heading may mean either side: "paid from wallet address", "address from the application form".
+    if has_word(chosen.heading, &[PAYER]) && words(chosen.heading).len() > 2 {
+        return Err(format!("'{}' may be the payer: call it 'sender' or 'address'", chosen.heading));
+    }
+    Ok(chosen.index)
 }
 
-fn fit_as_recipient(column: &Column) -> Fit {
-    let heading = &column.heading.replace("Address", " address").replace("Wallet", " wallet");
-    let names_payer = has_word(heading, &[PAYER]) && count_others(heading, &[PAYER]) < 3;
+fn fit_as_recipient(column @ Column { heading, .. }: &Column) -> Fit {
+    let names_payer = has_word(heading, &[PAYER]) && count_others(heading, &[PAYER, "s of"]) < 3;
     let names_payer = (names_payer && !heading.eq_ignore_ascii_case("received by")) || words(heading) == ["de"];
     let is_bare = count_others(heading, &[RECIPIENT, ACCOUNT, "pay paid payment payout send tally"]) == 0;
     // A period has a column `to` too, and an amount may be `to pay`.
@@ -127,6 +136,7 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
     let is_candidate = |column: &&Column| match fit_as_amount(column) {
         Fit::RuledOut => false,
         _ if has_links && names_other_quantity(column.heading) => false,
+        Fit::Unknown if !has_links && column.has(has_any_unit) => true,
         _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT]) || is_payable(column.heading),
     };
     let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
@@ -135,8 +145,10 @@ fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> R
 
     // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
     let is_bare = words(heading).len() == 1 || count_others(heading, &[AMOUNT, HARMLESS]) == 0;
+    let is_foreign = |cell: &str| looks_like_number(cell) && names_currency(cell);
+    let has_foreign_part = columns.iter().any(|part| names_currency(part.heading) || part.has(is_foreign));
     let is_in_tally = match fit_as_amount(column) {
-        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !columns.iter().any(|part| names_currency(part.heading)),
+        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !has_foreign_part,
         _ if has_links => {
             return Err(format!("both the links and '{heading}' may be the amount: call it 'amount' or 'note'"));
         }

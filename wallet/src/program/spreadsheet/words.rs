@@ -28,9 +28,17 @@ const WEEKDAY: &str = "mon tue wed thu fri sun monday tuesday wednesday thursday
 const MONTH: &str = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july august \
                      september october november december";
 
+/// `FromAccount` has two words, but `mTALLY` and `BitCoin` have one.
 pub fn words(text: &str) -> Vec<String> {
-    let plain: String = text.nfkd().filter(|letter| !is_combining_mark(*letter)).collect::<String>().to_lowercase();
-    plain.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+    let mut plain = String::new();
+    for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
+        let ends_word = plain.strip_suffix(char::is_lowercase).is_some_and(|rest| rest.ends_with(char::is_alphabetic));
+        if letter.is_uppercase() && ends_word && !plain.ends_with("Bit") {
+            plain.push(' ');
+        }
+        plain.push(if letter.is_alphabetic() { letter } else { ' ' });
+    }
+    plain.split_whitespace().map(str::to_lowercase).collect()
 }
 
 pub fn is_among(word: &str, lists: &[&str]) -> bool {

@@ -40,11 +40,62 @@ fn clear_tables_are_paid() {
         "address,total hours,tax amount,amount|BOB,8,1,5",
         "address,to pay|BOB,5",
         "address,salary,pay period|BOB,5,May",
-        "name,amount,address (copy from wallet)|alice,5,BOB",
         "SenderWallet,ReceiverName,amount|ALICE,bob,5",
         "received from,received by,amount|ALICE,bob,5",
         "No.,Kto,Nagroda|1,bob,5",
     ] {
+        pay_bob(table).expect(table);
+    }
+}
+
+#[test]
+fn no_spelling_of_a_heading_pays_the_sender() {
+    for heading in ["Sender's wallet address", "Address of the sender", "FromAccount", "payerName", "SENDER_ADDRESS"] {
+        pay_bob(&format!("name,{heading},amount|bob,ALICE,5")).expect(heading);
+        pay_bob(&format!("{heading},amount|alice,5")).expect_err(heading);
+    }
+
+    for heading in ["Paid from wallet address", "Address confirmed by the employee", "address (copy from wallet)"] {
+        let error = format!("line 1: '{heading}' may be the payer: call it 'sender' or 'address'");
+        for name in ["bob", "bbo"] {
+            assert_eq!(pay_bob(&format!("name,{heading},amount|{name},ALICE,5")), Err(error.clone()));
+        }
+    }
+}
+
+#[test]
+fn joined_words_name_their_unit() {
+    pay_bob("ToAddress,AmountNotches|BOB,500000000").unwrap();
+    pay_bob("address,amountEUR,amountTALLY|BOB,7,5").unwrap();
+
+    for table in ["address,amountEUR|BOB,7", "address,amount,CurrencyCode|BOB,7,PLN", "In mTALLY|to,amount|BOB,7"] {
+        pay_bob(table).expect_err(table);
+    }
+}
+
+#[test]
+fn a_unit_in_a_cell_counts() {
+    for (table, message) in [
+        ("address,amount,units|BOB,600,notches", "'units' names another unit"),
+        ("address,amount,|BOB,7,EUR", "names another unit"),
+        ("BOB,600,notches", "'notches' may be a unit"),
+        ("address,price,total|BOB,€3,6", "'total' may not hold amounts"),
+    ] {
+        let error = pay_bob(table).expect_err(table);
+        assert!(error.contains(message), "{table}: {error}");
+    }
+
+    for table in ["address,amount,units|BOB,5,12", "address,amount,label|BOB,5,Euro", "BOB,5,Satoshi"] {
+        pay_bob(table).expect(table);
+    }
+}
+
+#[test]
+fn a_number_with_any_unit_is_a_candidate() {
+    let error = pay_bob("address,reward,rank|BOB,5 coins,7").unwrap_err();
+    assert!(error.contains("both 'reward' and 'rank'"), "{error}");
+
+    for table in ["address,amount,due,item|BOB,5,30 days,2 books", "address,reward,when,who|BOB,5,2 Jan,Max Born"] {
         pay_bob(table).expect(table);
     }
 }

@@ -83,6 +83,7 @@ fn columns(headings: &'static str, contents: &[Content]) -> Vec<Column> {
 fn tables(recipients: &'static str, amounts: &'static str, rivals: Vec<Column>) -> impl Strategy<Value = Table> {
     let further = [
         columns("from,sender,Payer address,approved by", &[Content::Text("alice"), Content::PayersAddress]),
+        columns("FromAccount,Address of the sender", &[Content::Text("alice"), Content::PayersAddress]),
         columns("date,Sat,2027-01-02", &["2027-01-02", "02.01.2027", "Sat"].map(Content::Text)),
         columns("invoice,No.,hours,fee,total (EUR)", &["7", "1,200.50"].map(Content::Text)),
         rivals,
