@@ -59,8 +59,9 @@ impl Columns {
 
         for column in &others {
             let is_unit = has_word(column.heading, &[UNIT]) && column.has(|cell| !cell.eq_ignore_ascii_case("tally"));
-            if is_unit || (column.has(is_other_unit) && !has_word(column.heading, &[NOTE, NAME])) {
-                return Err(format!("'{}' names another unit than TALLY: convert the amounts", column.heading));
+            let cell = column.cells.iter().find(|cell| is_other_unit(cell) && !has_word(column.heading, &[NOTE, NAME]));
+            if let Some(text) = is_unit.then_some(&column.heading).or(cell) {
+                return Err(format!("'{text}' names another unit than TALLY: convert the amounts"));
             }
         }
 

@@ -76,8 +76,8 @@ fn joined_words_name_their_unit() {
 #[test]
 fn a_unit_in_a_cell_counts() {
     for (table, message) in [
-        ("address,amount,units|BOB,600,notches", "'units' names another unit"),
-        ("address,amount,|BOB,7,EUR", "names another unit"),
+        ("address,amount,units|BOB,600,notches", "'notches' names another unit"),
+        ("address,amount,|BOB,7,EUR", "'EUR' names another unit"),
         ("BOB,600,notches", "'notches' may be a unit"),
         ("address,price,total|BOB,€3,6", "'total' may not hold amounts"),
     ] {
