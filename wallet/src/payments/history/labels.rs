@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Height;
 
 use super::details::{paid_by, read_details};
 use crate::ledger::{ChangeSet, Entry, Label};
@@ -43,7 +43,7 @@ impl<'a> Labels<'a> {
         let labelled = wallet.ledger().find(&state.coin_labels.keys().map(|coin| coin.txid).collect());
         let records = BTreeMap::from_iter(labelled.into_iter().map(|record| (record.txid, record)));
         let is_own_payment = |txid: &Txid| match records.get(txid) {
-            Some(record) => record.spent > Amount::ZERO,
+            Some(record) => record.is_ours(),
             None => state.book.order_with(txid).is_some(),
         };
 
