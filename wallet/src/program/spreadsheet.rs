@@ -101,7 +101,9 @@ fn check_layout(row: &TableRow, sheet: &Sheet) -> Result<(), String> {
             format!("'{amount},{third}' may be one amount: write {amount}.{third}, or {NAME_COLUMNS}")
         }
         None if looks_like_number(third) => format!("both '{amount}' and '{third}' may be the amount: {NAME_COLUMNS}"),
-        None if is_other_unit(third) => format!("'{third}' may be a unit: convert the amount, or {NAME_COLUMNS}"),
+        None if is_other_unit(third, false) => {
+            format!("'{third}' may be a unit: convert the amount, or {NAME_COLUMNS}")
+        }
         None if row.cells.len() > 3 => TOO_MANY_CELLS.to_owned(),
         None if address() > Some(0) => format!("the address is not in the first column: {NAME_COLUMNS}"),
         _ => return Ok(()),

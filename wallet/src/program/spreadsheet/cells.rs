@@ -39,8 +39,10 @@ pub fn looks_like_date(cell: &str) -> bool {
 }
 
 /// "Satoshi" is more likely a person.
-pub fn is_other_unit(cell: &str) -> bool {
-    is_among(&cell.to_lowercase(), &[NOTCH, CURRENCY]) && !cell.eq_ignore_ascii_case("satoshi")
+pub fn is_other_unit(cell: &str, is_in_notches: bool) -> bool {
+    let units: &[&str] = if is_in_notches { &[CURRENCY] } else { &[CURRENCY, NOTCH] };
+    let word = words(cell).concat();
+    cell.chars().all(char::is_alphabetic) && is_among(&word, units) && word != "satoshi"
 }
 
 pub fn is_whole_number(cell: &str) -> bool {

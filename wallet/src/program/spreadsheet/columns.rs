@@ -59,7 +59,8 @@ impl Columns {
 
         for column in &others {
             let is_unit = has_word(column.heading, &[UNIT]) && column.has(|cell| !cell.eq_ignore_ascii_case("tally"));
-            let cell = column.cells.iter().find(|cell| is_other_unit(cell) && !has_word(column.heading, &[NOTE, NAME]));
+            let is_label = has_word(column.heading, &[NOTE, NAME]);
+            let cell = column.cells.iter().find(|cell| !is_label && is_other_unit(cell, is_in_notches));
             if let Some(text) = is_unit.then_some(&column.heading).or(cell) {
                 return Err(format!("'{text}' names another unit than TALLY: convert the amounts"));
             }

@@ -78,6 +78,7 @@ fn a_unit_in_a_cell_counts() {
     for (table, message) in [
         ("address,amount,units|BOB,600,notches", "'notches' names another unit"),
         ("address,amount,|BOB,7,EUR", "'EUR' names another unit"),
+        ("address,amount,|BOB,7,ＥＵＲ", "names another unit"),
         ("BOB,600,notches", "'notches' may be a unit"),
         ("address,price,total|BOB,€3,6", "'total' may not hold amounts"),
     ] {
@@ -85,6 +86,7 @@ fn a_unit_in_a_cell_counts() {
         assert!(error.contains(message), "{table}: {error}");
     }
 
+    pay_bob("address,notches,|BOB,500000000,notches").unwrap();
     for table in ["address,amount,units|BOB,5,12", "address,amount,label|BOB,5,Euro", "BOB,5,Satoshi"] {
         pay_bob(table).expect(table);
     }
