@@ -1,8 +1,6 @@
-//! What the chain accepts: headers and blocks as they arrive, proposals of miners, the operator's own verdicts, and
-//! bodies that its store has lost. A header is judged first: it costs its maker a lot of work and everybody else a
-//! single hash.
+//! What the chain accepts: headers and blocks as they arrive, proposals of miners, and the operator's own verdicts.
+//! A header is judged first: it costs its maker a lot of work and everybody else a single hash.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -106,16 +104,9 @@ impl Chain {
     fn store_body(&mut self, id: EntryId, block: Arc<Block>) {
         self.writes.add_body(self.index.get(id).hash, block);
         self.writes.touch(id);
-        self.note_step(id);
+        self.catching_up.note_block(&self.index, id);
         self.sync_state.has_received_block = true;
-        let sequence = &mut self.sequence;
-        let linked = self.index.set_stored(id, || {
-            *sequence += 1;
-            *sequence
-        });
-        for id in linked {
-            self.add_candidate(id);
-        }
+        self.candidates.add_stored(&mut self.index, id);
     }
 
     /// Marks a block and its descendants invalid; none of them is on the active chain.
@@ -162,7 +153,7 @@ impl Chain {
         let old_tip = self.tip_id();
         while self.is_active(hash) {
             if let Err(error) = self.check_not_held(hash).and_then(|()| self.disconnect_tip()) {
-                self.add_candidate(old_tip);
+                self.candidates.add(&self.index, old_tip);
                 return Err(error);
             }
         }
@@ -177,7 +168,7 @@ impl Chain {
 
     fn check_can_return_below(&self, hash: &BlockHash, lowest: Height) -> Result<(), ChainError> {
         let lowest = usize::try_from(lowest.get()).unwrap_or(usize::MAX);
-        for entry in self.active.iter().skip(lowest).map(|id| self.index.get(*id)) {
+        for entry in self.active.blocks().iter().skip(lowest).map(|id| self.index.get(*id)) {
             self.check_not_held(hash)?;
             if self.writes.undo(&entry.hash).is_none() && !self.store.can_disconnect(&entry.hash)? {
                 return Err(ChainError::TooDeep { hash: entry.hash, height: entry.height.get() });
@@ -194,106 +185,5 @@ impl Chain {
         }
         self.rebuild_candidates();
         self.activate()
-    }
-}
-
-/// A node more blocks than this behind its best header is catching up, and stores changes of many blocks together.
-pub const SYNC_GAP_BLOCKS: u32 = 24;
-
-/// Is this node catching up? Then miners, transactions and announcements wait.
-///
-/// Headers are cheap to pass on, and their blocks may never come: their maker has left, or wants to keep this node
-/// waiting. So a node waits only while blocks of the best chain arrive.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct CatchingUp {
-    /// A block on the way to the best header was stored or connected since the last [`Chain::take_step`].
-    has_step: bool,
-    has_given_up: bool,
-}
-
-impl Chain {
-    /// Whether the tip is far behind the best header, as after a first start, and there is hope of getting there.
-    pub fn is_syncing(&self) -> bool {
-        self.is_far_behind() && !self.catching_up.has_given_up
-    }
-
-    /// Whether the blocks of the best headers do not come, so that the node goes on with the chain that it has.
-    pub fn has_given_up(&self) -> bool {
-        self.is_far_behind() && self.catching_up.has_given_up
-    }
-
-    pub(crate) fn is_far_behind(&self) -> bool {
-        let best = self.index.get(self.index.best_header()).height;
-        best.get().saturating_sub(self.tip.height.get()) > SYNC_GAP_BLOCKS
-    }
-
-    /// Whether a block on the way to the best header has come since the last call.
-    pub(crate) fn take_step(&mut self) -> bool {
-        std::mem::take(&mut self.catching_up.has_step)
-    }
-
-    /// Stops waiting, until the next block on the way to the best header.
-    pub(crate) fn give_up_catching_up(&mut self) {
-        self.catching_up.has_given_up = true;
-    }
-
-    /// A block was stored or connected.
-    pub(super) fn note_step(&mut self, id: EntryId) {
-        if self.index.ancestor(self.index.best_header(), self.index.get(id).height) == Some(id) {
-            self.catching_up = CatchingUp { has_step: true, has_given_up: false };
-        }
-    }
-
-    /// Has the store read through all coins before a block is marked invalid because of them: a disk that has lost a
-    /// coin must not make the node refuse an honest block forever. This happens once for each tip, so whoever wants to
-    /// keep the store busy pays with the work of a block each time.
-    pub fn audit_before_blaming(&mut self) -> Result<(), ChainError> {
-        let tip = self.tip.hash;
-        if self.audited != Some(tip) {
-            self.store.audit()?;
-            self.audited = Some(tip);
-        }
-        Ok(())
-    }
-}
-
-impl Chain {
-    /// Notes that the store cannot read a body any more. If it is not on the active chain, it counts as not stored.
-    pub fn body_lost(&mut self, hash: &BlockHash) {
-        let Some(id) = self.index.find(hash) else {
-            return;
-        };
-        if self.index.get(id).status < BlockStatus::Stored || self.writes.body(hash).is_some() {
-            return;
-        }
-        if *hash == self.genesis {
-            self.writes.add_body(*hash, Arc::new(self.params.genesis()));
-        } else if self.is_active(hash) {
-            self.lost.insert(*hash);
-        } else {
-            self.index.set_body_lost(id);
-            self.writes.touch(id);
-            self.rebuild_candidates();
-        }
-    }
-
-    pub fn lost_bodies(&self) -> &BTreeSet<BlockHash> {
-        &self.lost
-    }
-
-    pub fn is_lost(&self, hash: &BlockHash) -> bool {
-        self.lost.contains(hash)
-    }
-
-    pub fn restore_body(&mut self, id: EntryId, block: Arc<Block>, ids: &BlockIds) -> Result<(), ChainError> {
-        let (hash, height): (BlockHash, Height) = (self.index.get(id).hash, self.index.get(id).height);
-        check_block_with(&block, &ids.wtxids, height).map_err(|error| ChainError::Rule { hash, error })?;
-        self.lost.remove(&hash);
-        self.writes.add_body(hash, block);
-
-        // The store may need the block to make lost undo data again.
-        self.flush();
-        self.unblock_reorg(&hash);
-        Ok(())
     }
 }

@@ -10,34 +10,23 @@
 //! The step that connects is `connect_toward` in `speed.rs`. It calls `connect_block` for each block, then
 //! `make_tip` here. If a block breaks a rule, it marks the block invalid.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 
+use crate::chain::candidates::Candidate;
 use crate::chain::connect::{coin_operations, disconnect_block};
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
 use crate::chain::store::{BlockStatus, BlockUndo, MAX_COIN_OPERATIONS};
-use crate::chain::{Activation, Chain, ChainError, Position, TipChange};
+use crate::chain::{Activation, Chain, ChainError, TipChange};
 
 /// Coin operations after which [`Chain::activate`] pauses. When the body comes that a thousand stored blocks have waited
 /// for, this limits how much has to be stored at once.
 pub const ACTIVATION_BUDGET: usize = 200_000;
-
-/// A block that could be the tip. The greatest is the best: the one with the most work. Of two equal ones it is the one
-/// that was complete first, so that a node does not swing between them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Candidate {
-    work: Work,
-    sequence: Reverse<u64>,
-    id: EntryId,
-}
 
 impl Chain {
     /// Moves to the valid chain with the most work. Call it again while [`Chain::activation_pending`]: it pauses after
@@ -57,7 +46,7 @@ impl Chain {
             && !self.is_held.load(Ordering::Relaxed)
             && let Some(best) = self.best_candidate()
         {
-            let is_on_the_way = self.index.ancestor(best, self.tip.height) == Some(self.tip_id());
+            let is_on_the_way = self.index.ancestor(best, self.tip().height) == Some(self.tip_id());
             // `connect_toward` calls `connect_block` and `make_tip`, for several blocks at once if they are there.
             operations += if is_on_the_way {
                 self.connect_toward(best, &mut rejected)?
@@ -65,13 +54,8 @@ impl Chain {
                 self.disconnect_tip_unless_lost()?
             };
         }
-        let tip = self.candidate(self.tip_id());
-        self.candidates.retain(|candidate| *candidate > tip);
-        if self.candidates.is_empty() {
-            // An emptied set keeps its room, and would be looked into after every message.
-            self.candidates = BTreeSet::new();
-        }
-        Ok(Activation { changes: self.tip_change(old_tip), rejected })
+        self.candidates.drop_outdone(&self.index, self.active.tip_id());
+        Ok(Activation { changes: self.active.changes_since(&self.index, old_tip), rejected })
     }
 
     /// Commits a block that obeys every rule: it is the new tip, and what has to be stored of it leaves with the next
@@ -84,9 +68,8 @@ impl Chain {
             self.index.set_connected(id);
             self.writes.touch(id);
         }
-        self.active.push(id);
-        self.note_tip();
-        self.note_step(id);
+        self.active.push(&self.index, id);
+        self.catching_up.note_block(&self.index, id);
         self.writes.connected(hash);
         self.writes.add_ids(hash, ids);
     }
@@ -108,9 +91,8 @@ impl Chain {
         let operations = coin_operations(&block);
         self.make_room(operations);
         self.coins.apply(&disconnect_block(&block, &self.block_ids(&hash, &block), &undo, height));
-        self.active.pop();
-        self.reorg_floor.take_if(|floor| *floor == id);
-        self.note_tip();
+        self.active.pop(&self.index);
+        self.candidates.note_disconnected(id);
         self.end_batches();
         self.writes.disconnected(hash);
         Ok(operations)
@@ -154,72 +136,37 @@ impl Chain {
 
     /// Whether the chain has left this tip for a better one and is at a worse one now: [`Chain::activate`] paused.
     pub fn is_underway_from(&self, old_tip: &BlockHash) -> bool {
-        let old_tip = self.index.find(old_tip).map(|id| self.candidate(id));
-        old_tip > Some(self.candidate(self.tip_id())) && self.activation_pending()
+        let old_tip = self.index.find(old_tip).map(|id| Candidate::of(&self.index, id));
+        old_tip > Some(Candidate::of(&self.index, self.tip_id())) && self.activation_pending()
     }
 
     /// How the active chain has changed since this block was its tip.
     pub fn changes_since(&self, old_tip: &BlockHash) -> TipChange {
-        self.index.find(old_tip).map_or_else(TipChange::default, |id| self.tip_change(id))
+        self.index.find(old_tip).map_or_else(TipChange::default, |id| self.active.changes_since(&self.index, id))
     }
 
-    /// The best block that is better than the tip. When a reorganisation fails on its way, the tip may be a block with
-    /// as much work as the old one. Then the old one is the better: it was seen first.
+    /// The best candidate, also while the node delays the reorg to it.
     pub(crate) fn best_stored(&self) -> Option<EntryId> {
-        let best = self.candidates.last()?;
-        (*best > self.candidate(self.tip_id())).then_some(best.id)
+        self.candidates.best_even_if_delayed(&self.index, self.tip_id())
     }
 
-    /// The block that the chain moves to.
-    fn best_candidate(&self) -> Option<EntryId> {
-        self.best_stored().filter(|best| Some(*best) != self.delayed)
+    pub(super) fn best_candidate(&self) -> Option<EntryId> {
+        self.candidates.best(&self.index, self.tip_id())
     }
 
     pub(crate) fn set_delayed(&mut self, candidate: Option<EntryId>) {
-        self.delayed = candidate;
+        self.candidates.set_delayed(candidate);
     }
 
     /// The block to connect next, if its witnesses are to be checked.
     pub(super) fn next_to_verify(&self) -> Option<EntryId> {
-        let next = self.index.ancestor(self.best_candidate()?, self.tip.height.next())?;
+        let next = self.index.ancestor(self.best_candidate()?, self.tip().height.next())?;
         let is_next = self.index.parent(next) == Some(self.tip_id());
         let is_new = self.index.get(next).status < BlockStatus::Connected;
         (is_next && is_new && !self.is_assumed_valid(next)).then_some(next)
     }
 
-    fn candidate(&self, id: EntryId) -> Candidate {
-        let entry = self.index.get(id);
-        Candidate { work: entry.work, sequence: Reverse(entry.sequence), id }
-    }
-
-    pub(super) fn add_candidate(&mut self, id: EntryId) {
-        let entry = self.index.get(id);
-        if entry.linked && !entry.is_invalid() && self.is_reachable(id) {
-            self.candidates.insert(self.candidate(id));
-        }
-    }
-
-    /// Searches the whole index: after blocks were marked or lost, any of them may be the best.
     pub(super) fn rebuild_candidates(&mut self) {
-        self.candidates.clear();
-        self.delayed = None;
-        let tip_work = self.index.get(self.tip_id()).work;
-        for id in self.index.ids() {
-            if self.index.get(id).work >= tip_work {
-                self.add_candidate(id);
-            }
-        }
-    }
-
-    fn tip_change(&self, old_tip: EntryId) -> TipChange {
-        let fork = self.index.fork(old_tip, self.tip_id());
-        let above_fork = |from: EntryId| -> Vec<Position> {
-            let branch = self.index.ancestry(from).take_while(|id| *id != fork);
-            let entries = branch.map(|id| self.index.get(id));
-            entries.map(|entry| Position { hash: entry.hash, height: entry.height }).collect()
-        };
-        let mut connected = above_fork(self.tip_id());
-        connected.reverse();
-        TipChange { disconnected: above_fork(old_tip), connected }
+        self.candidates.rebuild(&self.index, self.active.tip_id());
     }
 }

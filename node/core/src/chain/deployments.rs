@@ -206,8 +206,10 @@ impl Chain {
             return Ok(());
         };
         let first = usize::try_from(since.get()).unwrap_or(usize::MAX);
-        for place in first.max(self.active.len().saturating_sub(RECHECKED_BLOCKS)).max(1)..self.active.len() {
-            let (parent, hash) = (self.active[place - 1], self.index.get(self.active[place]).hash);
+        let active = self.active.blocks();
+        for height in first.max(active.len().saturating_sub(RECHECKED_BLOCKS)).max(1)..active.len() {
+            let parent = active[height - 1];
+            let hash = self.index.get(active[height]).hash;
             let coinbase = self.sound_block(&hash)?.and_then(|block| block.transactions.first().cloned());
             let Some(coinbase) = coinbase.filter(|coinbase| FilterCommitment::of_coinbase(coinbase).is_some()) else {
                 continue;
@@ -332,12 +334,12 @@ impl Chain {
     /// this node would not know.
     pub fn unknown_change(&self) -> Option<UnknownChange> {
         let mut watch = self.known().watch;
-        if watch.checked > 0 && self.active.get(watch.checked - 1).copied() != watch.last {
+        if watch.checked > 0 && self.active.blocks().get(watch.checked - 1).copied() != watch.last {
             // Another branch.
             watch = SignalWatch::default();
         }
         while watch.found.is_none()
-            && let Some(blocks) = self.active.get(watch.checked..watch.checked + WATCHED_BLOCKS)
+            && let Some(blocks) = self.active.blocks().get(watch.checked..watch.checked + WATCHED_BLOCKS)
         {
             watch.checked += WATCHED_BLOCKS;
             watch.last = blocks.last().copied();

@@ -18,8 +18,8 @@ use tally_primitives::pow::{CompactTarget, Work};
 use tally_primitives::units::Height;
 use tally_wire::limits::MAX_LOCATOR_HASHES;
 
-use crate::chain::Tip;
 use crate::chain::store::{BlockStatus, IndexRecord};
+use crate::chain::tip::Tip;
 use crate::input::first_u64;
 
 #[derive(Debug, Clone)]
@@ -358,6 +358,11 @@ impl BlockIndex {
             let skip = entry.skip.filter(|skip| self.get(*skip).height >= height);
             walk = skip.or(entry.parent)?;
         }
+    }
+
+    /// Whether `block` is `end` or one of its ancestors.
+    pub(crate) fn leads_to(&self, block: EntryId, end: EntryId) -> bool {
+        self.ancestor(end, self.get(block).height) == Some(block)
     }
 
     /// Where two branches part: the highest block that both have.

@@ -1,10 +1,11 @@
-//! Questions about blocks and branches; and a test whether the store has kept what a reorganisation needs.
+//! Questions about blocks, branches and filters; and a test whether the store has kept what a reorganisation needs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tally_consensus::header::MEDIAN_TIME_SPAN;
 use tally_primitives::block::{Block, Header};
+use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::spending::Verify;
 use tally_primitives::transaction::{Coin, OutPoint};
@@ -12,13 +13,14 @@ use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 
 use crate::chain::connect::{Below, check_witnesses_at, disconnect_block};
+use crate::chain::filters::{FilterReader, FilterRecord};
 use crate::chain::index::EntryId;
 use crate::chain::store::{BlockStatus, BlockUndo, CoinChanges};
 use crate::chain::{Chain, ChainError};
 
 impl Chain {
     pub fn block_at(&self, height: Height) -> Option<BlockHash> {
-        self.active_at(height).map(|id| self.index.get(id).hash)
+        self.active.at(height).map(|id| self.index.get(id).hash)
     }
 
     /// The first block that has to go from the active chain so that its median time past is before `time`, if any but
@@ -26,8 +28,8 @@ impl Chain {
     /// left.
     pub fn first_dated_from(&self, time: u32) -> Option<BlockHash> {
         // The median never falls along a chain, so a binary search finds where it reaches `time`.
-        let raised = self.active.partition_point(|id| self.index.median_time_past(*id) < time);
-        let window = self.active.get(raised.saturating_sub(MEDIAN_TIME_SPAN - 1)..=raised)?;
+        let raised = self.active.blocks().partition_point(|id| self.index.median_time_past(*id) < time);
+        let window = self.active.blocks().get(raised.saturating_sub(MEDIAN_TIME_SPAN - 1)..=raised)?;
         let first = window.iter().find(|id| self.index.get(**id).header.time >= time)?;
         let entry = self.index.get(*first);
         (entry.height > Height::GENESIS).then_some(entry.hash)
@@ -46,13 +48,13 @@ impl Chain {
     }
 
     pub fn is_active(&self, hash: &BlockHash) -> bool {
-        self.index.find(hash).is_some_and(|id| self.active_at(self.index.get(id).height) == Some(id))
+        self.index.find(hash).is_some_and(|id| self.active.at(self.index.get(id).height) == Some(id))
     }
 
     /// Number of blocks that confirm this one, itself included; `None` if it is not on the active chain.
     pub fn confirmations(&self, hash: &BlockHash) -> Option<u32> {
         let height = self.height_of(hash).filter(|_| self.is_active(hash))?;
-        Some(self.tip.height.get() - height.get() + 1)
+        Some(self.tip().height.get() - height.get() + 1)
     }
 
     /// The active chain's headers above the first block of `locator` that is on it: at most `max`, up to `stop`.
@@ -61,7 +63,7 @@ impl Chain {
         let first = common.unwrap_or(Height::GENESIS).next();
         let from = usize::try_from(first.get()).unwrap_or(usize::MAX);
         let mut headers = Vec::new();
-        for id in self.active.iter().skip(from).take(max) {
+        for id in self.active.blocks().iter().skip(from).take(max) {
             let entry = self.index.get(*id);
             headers.push(entry.header);
             if entry.hash == *stop {
@@ -112,8 +114,23 @@ impl Chain {
         }
     }
 
-    pub(super) fn active_at(&self, height: Height) -> Option<EntryId> {
-        self.active.get(usize::try_from(height.get()).ok()?).copied()
+    /// The records of the active chain's filters from `from` to `to`, both included. Some at the end may be missing.
+    pub fn filter_records(&mut self, from: Height, to: Height) -> Result<Vec<FilterRecord>, ChainError> {
+        Ok(self.filter_reader().records(from, to)?)
+    }
+
+    /// As [`Chain::filter_records`], but the filters themselves, up to the one with which they reach `target_bytes`.
+    pub fn filters(&mut self, from: Height, to: Height, target_bytes: usize) -> Result<Vec<BlockFilter>, ChainError> {
+        Ok(self.filter_reader().filters(from, to, target_bytes)?)
+    }
+
+    pub fn filters_made(&self) -> u64 {
+        self.filters.count()
+    }
+
+    fn filter_reader(&mut self) -> FilterReader<'_> {
+        let Self { filters, index, active, writes, store, .. } = self;
+        FilterReader { made: filters, index, active, writes, store: &**store }
     }
 }
 

@@ -552,12 +552,7 @@ impl Chain {
                 rejected.push(Rejection { hash: self.index.get(id).hash, error });
                 self.mark_invalid(id);
             }
-            ConnectError::BodyLost => {
-                // The node fetches it again like any missing body.
-                self.index.set_body_lost(id);
-                self.writes.touch(id);
-                self.rebuild_candidates();
-            }
+            ConnectError::BodyLost => self.forget_body(id),
             ConnectError::Chain(error) => return Err(error),
         }
         Ok(())

@@ -15,9 +15,9 @@ use crate::chain::ChainError;
 use crate::chain::coins::{CoinFigures, CoinSetHash, CoinsCache, change_coin};
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::speed::VerifiedCache;
-use crate::chain::store::Writes;
 use crate::chain::store::memory::MemoryStore;
 use crate::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinStats};
+use crate::chain::writes::Writes;
 
 fn header(prev_block: BlockHash, nonce: u32, time: u32) -> Header {
     let bits = CompactTarget::from_bits(0x207f_ffff);
@@ -254,23 +254,24 @@ fn change_sets_contain_the_net_effect() {
     let (index, ids) = line(4);
     let [a, b, c] = [1, 2, 3].map(|at| index.get(ids[at]).hash);
     let mut writes = Writes::default();
+    let mut coins = CoinsCache::default();
     // Up to b, back to a, up to c.
     for step in [a, b] {
         writes.connected(step);
     }
     writes.disconnected(b);
     writes.connected(c);
-    writes.seal(&index, None);
+    writes.seal(&index, &mut coins, c);
     // Down from c and up again: nothing.
     writes.disconnected(c);
     writes.connected(c);
     assert!(writes.tip_moved());
-    writes.seal(&index, None);
+    writes.seal(&index, &mut coins, c);
     // Down two, up one other.
     writes.disconnected(c);
     writes.disconnected(a);
     writes.connected(b);
-    writes.seal(&index, None);
+    writes.seal(&index, &mut coins, b);
     let sets: Vec<ChangeSet> = std::iter::from_fn(|| writes.take()).collect();
     assert_eq!((&sets[0].disconnected[..], &sets[0].connected[..]), (&[][..], &[a, c][..]));
     assert_eq!((&sets[1].disconnected[..], &sets[1].connected[..]), (&[][..], &[][..]));

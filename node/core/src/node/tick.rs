@@ -117,13 +117,13 @@ impl Node {
 
     /// Headers whose blocks do not come must not keep this node from its work, unless it has no peers.
     fn watch_arrivals(&mut self) {
-        let is_moving = self.chain.take_step() || self.chain.activation_pending();
+        let is_moving = self.chain.catching_up().take_progress() || self.chain.activation_pending();
         let has_peers = self.peers.ready().next().is_some();
         let is_waiting = self.chain.is_syncing() && !is_moving;
         let earlier = self.block_wait.filter(|wait| wait.has_peers == has_peers);
         self.block_wait = is_waiting.then(|| earlier.unwrap_or(BlockWait { has_peers, since: self.now }));
         if has_peers && self.waits_in_vain(self.now) {
-            self.chain.give_up_catching_up();
+            self.chain.catching_up().give_up();
         }
     }
 

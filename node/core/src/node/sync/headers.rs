@@ -265,12 +265,12 @@ impl PeerHeaders {
     }
 
     pub fn has_shown(&self, index: &BlockIndex, block: EntryId) -> bool {
-        self.best.is_some_and(|best| index.ancestor(best, index.get(block).height) == Some(block))
+        self.best.is_some_and(|best| index.leads_to(block, best))
     }
 
     /// Whether the peer has shown the block, or we have sent it. Every peer has genesis, as the handshake has checked.
     fn has_block(&self, index: &BlockIndex, block: EntryId) -> bool {
-        let was_sent = || self.sent.is_some_and(|sent| index.ancestor(sent, index.get(block).height) == Some(block));
+        let was_sent = || self.sent.is_some_and(|sent| index.leads_to(block, sent));
         block == index.genesis() || self.has_shown(index, block) || was_sent()
     }
 

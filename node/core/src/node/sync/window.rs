@@ -37,7 +37,7 @@ impl DownloadWindow {
     }
 
     fn leads_to(&self, index: &BlockIndex, block: EntryId) -> bool {
-        self.bodies_lost == index.bodies_lost() && index.ancestor(block, index.get(self.last).height) == Some(self.last)
+        self.bodies_lost == index.bodies_lost() && index.leads_to(self.last, block)
     }
 
     /// The lowest block from this height on that needs a request. The blocks that it skips leave the list.
