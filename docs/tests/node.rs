@@ -1,8 +1,12 @@
-//! The layers of `node/core/src/node`: parts that own their state, and above them the methods of `Node`.
+//! The layers of `Node` and of `Chain`: parts that own their state, and above them the methods of the whole.
 
 use tally_docs::{rust, workspace};
 
 const FOLDER: &str = "node/core/src/node";
+const CHAIN_FOLDER: &str = "node/core/src/chain";
+
+/// The first module in the map of the chain that is not a part.
+const FIRST_WITH_CHAIN: &str = "open";
 
 /// The lowest module that may use `Node`. The modules before it in the map are the parts.
 const FIRST_WITH_NODE: &str = "handlers";
@@ -23,13 +27,34 @@ const STATE: [(&str, &str); 11] = [
 ];
 
 #[test]
-fn the_map_of_the_node_names_every_module() {
-    let mut declared = rust::declared_modules(&rust::code_only(&workspace::read(&format!("{FOLDER}/mod.rs"))));
-    declared.sort();
+fn the_maps_name_every_module() {
+    for folder in [FOLDER, CHAIN_FOLDER] {
+        let text = workspace::read(&format!("{folder}/mod.rs"));
+        let mut declared = rust::declared_modules(&rust::code_only(&text));
+        declared.sort();
 
-    let mut mapped = rust::mapped_modules(&workspace::read(&format!("{FOLDER}/mod.rs")));
-    mapped.sort();
-    assert_eq!(mapped, declared);
+        let mut mapped = rust::mapped_modules(&text);
+        mapped.sort();
+        assert_eq!(mapped, declared);
+    }
+}
+
+#[test]
+fn parts_of_the_chain_import_only_parts() {
+    let map = rust::mapped_modules(&workspace::read(&format!("{CHAIN_FOLDER}/mod.rs")));
+    let parts: Vec<&str> = map.iter().map(String::as_str).take_while(|name| *name != FIRST_WITH_CHAIN).collect();
+
+    for file in workspace::files(CHAIN_FOLDER, &["rs"]) {
+        let path = file.path[CHAIN_FOLDER.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
+        let is_part = path.split('/').next().is_some_and(|module| parts.contains(&module));
+        if !is_part || path.ends_with("/tests") {
+            continue;
+        }
+
+        for (line, name) in rust::names_in_module(&file.text, "chain", path.split('/').count()) {
+            assert!(parts.contains(&name.as_str()), "{}:{line} imports {name}, which is not a part", file.path);
+        }
+    }
 }
 
 #[test]

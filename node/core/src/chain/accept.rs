@@ -12,13 +12,11 @@ use tally_consensus::header::{
 };
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
-use tally_primitives::spending::Verify;
 use tally_primitives::units::{Height, Timestamp};
 
-use crate::chain::activate::ACTIVATION_BUDGET;
-use crate::chain::connect::check_witnesses_at;
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
+use crate::chain::steps::ACTIVATION_BUDGET;
 use crate::chain::store::BlockStatus;
 use crate::chain::{Activation, Chain, ChainError, Position, StagedBlock};
 
@@ -105,15 +103,8 @@ impl Chain {
         self.writes.add_body(self.index.get(id).hash, block);
         self.writes.touch(id);
         self.catching_up.note_block(&self.index, id);
-        self.sync_state.has_received_block = true;
+        self.witnesses.batches_mut().note_received_block();
         self.candidates.add_stored(&mut self.index, id);
-    }
-
-    /// Marks a block and its descendants invalid; none of them is on the active chain.
-    pub(super) fn mark_invalid(&mut self, id: EntryId) {
-        self.index.set_invalid(id);
-        self.writes.touch(id);
-        self.rebuild_candidates();
     }
 
     /// Checks a miner's proposal (BIP 23) against every rule but HDR-01, the work. It must build on the tip.
@@ -133,11 +124,7 @@ impl Chain {
             check_block(block, height)
         };
         check_alone().map_err(broken)?;
-        let (ids, below) = (BlockIds::of(block), self.look_below(block)?);
-        let undo = self.connect_block(block, &ids, height, below).map_err(broken)?.undo;
-        let context = self.input_context(height);
-        let unchecked = self.unchecked_places(&ids, &undo, height);
-        check_witnesses_at(&unchecked, block, &undo, &context, &mut Verify::Now).map_err(|(_, error)| broken(error))
+        self.check_spends(block, self.look_below(block, height)?).map_err(broken)
     }
 
     /// Treats a block as invalid (`invalidateblock`), and moves to the best chain without it. If the node has to stop

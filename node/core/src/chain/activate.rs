@@ -1,172 +1,156 @@
-//! Moving to the best chain: the valid one with the most work.
+//! Moving to the best chain: the valid one with the most work. [`Chain::step`] shows the whole way.
 //!
-//! Usually the new block is on top of the tip and is connected. If another branch has more work now, this is a
-//! **reorganisation**: the node disconnects blocks down to the fork, and connects those of the better branch. If one of
-//! them is bad, the best valid chain wins, which may be the old one.
+//! Usually the new block is on top of the tip, and one step connects it. If another branch has more work, the chain makes
+//! a **reorganisation**: some steps disconnect blocks down to the fork, and the next ones connect the better branch.
 //!
-//! This goes step by step. Each step disconnects the tip or connects some blocks, and everything is consistent between
-//! steps. So a reorganisation of any depth needs little memory, and the node can do other things in between.
-//!
-//! The step that connects is `connect_toward` in `speed.rs`. It calls `connect_block` for each block, then
-//! `make_tip` here. If a block breaks a rule, it marks the block invalid.
+//! Everything is consistent between two steps. So a reorganisation of any depth needs little memory, and the node can do
+//! other things in between. [`Chain::activate`] repeats them (`steps`).
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use tally_consensus::error::RuleError;
 
-use tally_primitives::block::Block;
-use tally_primitives::hash::BlockHash;
-use tally_primitives::units::Height;
-
-use crate::chain::candidates::Candidate;
-use crate::chain::connect::{coin_operations, disconnect_block};
-use crate::chain::ids::BlockIds;
+use crate::chain::connect::{coin_operations, connect_block, disconnect_block};
+use crate::chain::error::{ConnectError, StoreFault};
 use crate::chain::index::EntryId;
-use crate::chain::store::{BlockStatus, BlockUndo, MAX_COIN_OPERATIONS};
-use crate::chain::{Activation, Chain, ChainError, TipChange};
+use crate::chain::load::LoadedBlock;
+use crate::chain::store::BlockStatus;
+use crate::chain::window::{PendingBlock, Window};
+use crate::chain::witnesses::Ahead;
+use crate::chain::{Chain, ChainError, Rejection};
 
-/// Coin operations after which [`Chain::activate`] pauses. When the body comes that a thousand stored blocks have waited
-/// for, this limits how much has to be stored at once.
-pub const ACTIVATION_BUDGET: usize = 200_000;
+/// What the steps of one activation have done.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// Coins spent and made: a measure of the time. A block that cannot be connected counts as one.
+    pub operations: usize,
+    pub rejected: Vec<Rejection>,
+}
 
 impl Chain {
-    /// Moves to the valid chain with the most work. Call it again while [`Chain::activation_pending`]: it pauses after
-    /// [`ACTIVATION_BUDGET`] coin operations.
+    /// Takes one step toward the best branch, or toward `target` if the caller has chosen one. A step either disconnects
+    /// the tip, or connects some blocks.
     ///
-    /// # Errors
-    /// Those of the store; the chain is then somewhere on its way, and consistent.
-    pub fn activate(&mut self) -> Result<Activation, ChainError> {
-        self.activate_within(ACTIVATION_BUDGET, self.tip_id())
-    }
+    /// No code undoes a reorganisation that meets a bad block. The next step simply chooses again. If the old branch is
+    /// the best one without the bad block, the same steps lead back to it.
+    pub(super) fn step(&mut self, target: Option<EntryId>, progress: &mut Progress) -> Result<(), StoreFault> {
+        // Choose the stored branch with the most work, among those without a block that is marked invalid. Of two equal
+        // ones, the one that was complete first wins.
+        let tip = self.tip_id();
+        let Some(best) = target.or_else(|| self.candidates.best(&self.index, tip)) else {
+            return Ok(());
+        };
 
-    /// As [`Chain::activate`], with another budget; the changes are counted from `old_tip`.
-    pub(crate) fn activate_within(&mut self, budget: usize, old_tip: EntryId) -> Result<Activation, ChainError> {
-        let mut rejected = Vec::new();
-        let mut operations = 0;
-        while operations < budget
-            && !self.is_held.load(Ordering::Relaxed)
-            && let Some(best) = self.best_candidate()
-        {
-            let is_on_the_way = self.index.ancestor(best, self.tip().height) == Some(self.tip_id());
-            // `connect_toward` calls `connect_block` and `make_tip`, for several blocks at once if they are there.
-            operations += if is_on_the_way {
-                self.connect_toward(best, &mut rejected)?
-            } else {
-                self.disconnect_tip_unless_lost()?
-            };
+        // Disconnect the tip if that branch forks below it.
+        if !self.index.leads_to(tip, best) {
+            progress.operations += self.disconnect_tip()?;
+            return Ok(());
         }
-        self.candidates.drop_outdone(&self.index, self.active.tip_id());
-        Ok(Activation { changes: self.active.changes_since(&self.index, old_tip), rejected })
+
+        // Load the next blocks of the branch, and connect them up to the first that fails. This applies the rules about
+        // coins, and changes the UTXO set. The tip does not move yet.
+        let mut window = Window::new(self.witnesses.begin_checks(&self.index, tip));
+        let mut outcome = Ok(());
+        while outcome.is_ok()
+            && let Some(loaded) = self.load_next(&window, best)
+        {
+            outcome = loaded.and_then(|block| self.connect(block, &mut window));
+        }
+
+        // Verify their witnesses. If one is bad, the coins of its block and of those above it are put back. This block is
+        // lower than one that has failed to connect, so its error counts.
+        if let Err(bad) = window.verify_witnesses() {
+            for block in window.remove_from(bad.block) {
+                self.coins.revert(&block.connected.changes);
+            }
+            outcome = Err(ConnectError::Invalid { id: bad.block, error: bad.error });
+        }
+
+        // Commit the blocks that obey every rule, also if a bad one follows.
+        for block in window.into_blocks() {
+            progress.operations += block.operations;
+            self.make_tip(block);
+        }
+
+        // Reject the bad block, and with it all its descendants.
+        match outcome {
+            Ok(()) => Ok(()),
+            Err(ConnectError::Invalid { id, error }) => self.reject(id, error, progress),
+            Err(ConnectError::Store(fault)) => Err(fault),
+        }
     }
 
-    /// Commits a block that obeys every rule: it is the new tip, and what has to be stored of it leaves with the next
-    /// change set.
-    pub(super) fn make_tip(&mut self, id: EntryId, undo: Arc<BlockUndo>, ids: Arc<BlockIds>) {
-        let entry = self.index.get(id);
-        let hash = entry.hash;
-        if entry.status < BlockStatus::Connected {
-            self.writes.add_undo(hash, undo);
+    /// Takes the tip off the chain: the coins that it made leave the UTXO set, and those that it spent come back. Returns
+    /// the number of coin operations.
+    pub(super) fn disconnect_tip(&mut self) -> Result<usize, ChainError> {
+        let tip = self.tip();
+        let (block, undo) = self.load_tip_and_undo()?;
+        if self.is_change_set_full_for(&block) {
+            self.seal();
+        }
+
+        let ids = self.block_ids(&tip.hash, &block);
+        self.coins.apply(&disconnect_block(&block, &ids, &undo, tip.height));
+
+        self.candidates.note_disconnected(self.active.tip_id());
+        self.active.pop(&self.index);
+        self.writes.disconnected(tip.hash);
+        self.end_batches();
+        Ok(coin_operations(&block))
+    }
+
+    /// Spends a block's coins and makes its new ones, and adds it to the window. If it fails, the coins are unchanged.
+    fn connect(&mut self, loaded: LoadedBlock, window: &mut Window) -> Result<(), ConnectError> {
+        let id = loaded.id;
+        let connected = match self.witnesses.take_ahead(id).and_then(Ahead::into_verified) {
+            // `verify_ahead` has done all of the following in earlier turns.
+            Some(connected) => connected,
+            None => {
+                let below = self.look_below(&loaded.block, loaded.height)?;
+                let connected = connect_block(&self.params, &loaded.block, &loaded.ids, below)
+                    .map_err(|error| ConnectError::Invalid { id, error })?;
+                if self.witnesses.need_checks(&self.index, id) {
+                    window.add_witnesses(&self.index, &self.unchecked(&loaded, &connected.undo));
+                }
+                connected
+            }
+        };
+
+        self.coins.apply(&connected.changes);
+        window.push(PendingBlock { id, ids: loaded.ids, connected, operations: coin_operations(&loaded.block) });
+        Ok(())
+    }
+
+    /// Commits a block: it is the new tip, and what has to be stored of it leaves with the next change set.
+    fn make_tip(&mut self, block: PendingBlock) {
+        let PendingBlock { id, ids, connected, .. } = block;
+        let hash = self.index.get(id).hash;
+        if self.index.get(id).status < BlockStatus::Connected {
             self.index.set_connected(id);
             self.writes.touch(id);
+            self.writes.add_undo(hash, connected.undo);
         }
+
         self.active.push(&self.index, id);
         self.catching_up.note_block(&self.index, id);
         self.writes.connected(hash);
         self.writes.add_ids(hash, ids);
     }
 
-    /// Takes the tip off the chain; returns the number of coin operations.
-    pub(super) fn disconnect_tip(&mut self) -> Result<usize, ChainError> {
-        let id = self.tip_id();
-        let (hash, height) = (self.index.get(id).hash, self.index.get(id).height);
-        let (block, undo) = self.body_and_undo(&hash, height).map_err(|error| match error {
-            ChainError::Inconsistent { .. } if height < self.store.first_kept_height() => {
-                ChainError::ReorgTooDeep { height: height.get() }
-            }
-            ChainError::Inconsistent { .. } if self.store.can_disconnect(&hash) == Ok(false) => {
-                ChainError::TooDeep { hash, height: height.get() }
-            }
-            other => other,
-        })?;
+    fn reject(&mut self, id: EntryId, error: RuleError, progress: &mut Progress) -> Result<(), StoreFault> {
+        self.rule_out_damage(id, &error)?;
+        self.mark_invalid(id);
 
-        let operations = coin_operations(&block);
-        self.make_room(operations);
-        self.coins.apply(&disconnect_block(&block, &self.block_ids(&hash, &block), &undo, height));
-        self.active.pop(&self.index);
-        self.candidates.note_disconnected(id);
-        self.end_batches();
-        self.writes.disconnected(hash);
-        Ok(operations)
+        progress.operations += 1;
+        progress.rejected.push(Rejection { hash: self.index.get(id).hash, error });
+        Ok(())
     }
 
-    /// A connected block with the coins that it spent.
-    pub(super) fn body_and_undo(
-        &self,
-        hash: &BlockHash,
-        height: Height,
-    ) -> Result<(Arc<Block>, Arc<BlockUndo>), ChainError> {
-        let wrong = |what: &str| ChainError::Inconsistent { what: format!("block {hash}: {what}") };
-        if height == Height::GENESIS {
-            return Err(wrong("genesis cannot be disconnected"));
-        }
-        let block = self.block(hash)?.ok_or_else(|| wrong("its body is missing"))?;
-        let undo = self.undo(hash)?.ok_or_else(|| wrong("its undo data is missing"))?;
-        let inputs = block.transactions.iter().filter(|transaction| !transaction.is_coinbase()).map(|t| t.inputs.len());
-        let fits = inputs.eq(undo.spent.iter().map(Vec::len));
-        if fits { Ok((block, undo)) } else { Err(wrong("its undo data does not fit")) }
-    }
-
-    /// Seals what waits to be stored if the next block would make the change set too large.
-    pub(super) fn make_room(&mut self, operations: usize) {
-        let dirty = self.coins.dirty_len();
-        if dirty > 0 && dirty + operations > MAX_COIN_OPERATIONS {
-            self.seal();
-        }
-    }
-
-    /// While `is_held` is true, [`Chain::activate`] pauses after the block that it is at: the driver sets it when the
-    /// node is to stop.
-    pub fn hold_on(&mut self, is_held: Arc<AtomicBool>) {
-        self.is_held = is_held;
-    }
-
-    /// Whether a better chain is stored than the active one: call [`Chain::activate`] when there is time.
-    pub fn activation_pending(&self) -> bool {
-        self.best_candidate().is_some()
-    }
-
-    /// Whether the chain has left this tip for a better one and is at a worse one now: [`Chain::activate`] paused.
-    pub fn is_underway_from(&self, old_tip: &BlockHash) -> bool {
-        let old_tip = self.index.find(old_tip).map(|id| Candidate::of(&self.index, id));
-        old_tip > Some(Candidate::of(&self.index, self.tip_id())) && self.activation_pending()
-    }
-
-    /// How the active chain has changed since this block was its tip.
-    pub fn changes_since(&self, old_tip: &BlockHash) -> TipChange {
-        self.index.find(old_tip).map_or_else(TipChange::default, |id| self.active.changes_since(&self.index, id))
-    }
-
-    /// The best candidate, also while the node delays the reorg to it.
-    pub(crate) fn best_stored(&self) -> Option<EntryId> {
-        self.candidates.best_even_if_delayed(&self.index, self.tip_id())
-    }
-
-    pub(super) fn best_candidate(&self) -> Option<EntryId> {
-        self.candidates.best(&self.index, self.tip_id())
-    }
-
-    pub(crate) fn set_delayed(&mut self, candidate: Option<EntryId>) {
-        self.candidates.set_delayed(candidate);
-    }
-
-    /// The block to connect next, if its witnesses are to be checked.
-    pub(super) fn next_to_verify(&self) -> Option<EntryId> {
-        let next = self.index.ancestor(self.best_candidate()?, self.tip().height.next())?;
-        let is_next = self.index.parent(next) == Some(self.tip_id());
-        let is_new = self.index.get(next).status < BlockStatus::Connected;
-        (is_next && is_new && !self.is_assumed_valid(next)).then_some(next)
-    }
-
-    pub(super) fn rebuild_candidates(&mut self) {
-        self.candidates.rebuild(&self.index, self.active.tip_id());
+    /// Marks a block and its descendants invalid; none of them is on the active chain. All other branches compete again.
+    pub(super) fn mark_invalid(&mut self, id: EntryId) {
+        self.index.set_invalid(id);
+        self.writes.touch(id);
+        self.rebuild_candidates();
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,11 +1,8 @@
-//! Connecting a block to the coin set, and disconnecting it again.
+//! Connecting a block to the UTXO set, and disconnecting it again.
 //!
-//! The coin set holds every output that nobody has spent yet. A block takes coins out of it and puts new ones in. The
+//! The UTXO set holds every output that nobody has spent yet. A block takes coins out of it and puts new ones in. The
 //! two functions here say what a block does to the set; they change nothing themselves, so a block can be tried out
-//! ([`Chain::check_proposal`]) as well as connected (`activate`).
-//!
-//! `speed` calls them when the node connects blocks, and there `connect_next` applies the changes to the coin set
-//! (`coins`). It adds several blocks at once and many processors, but no rules.
+//! (a miner's proposal) as well as connected (`activate`).
 
 use std::sync::Arc;
 
@@ -16,6 +13,7 @@ use tally_consensus::subsidy::subsidy;
 use tally_primitives::block::Block;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::Txid;
+use tally_primitives::params::Params;
 use tally_primitives::spending::Verify;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
@@ -23,9 +21,8 @@ use tally_primitives::units::{Amount, Height};
 use crate::chain::coins::change_coin;
 use crate::chain::ids::BlockIds;
 use crate::chain::store::{BlockUndo, CoinChanges};
-use crate::chain::{Chain, ChainError};
 
-/// What a block does to the coin set.
+/// What a block does to the UTXO set.
 #[derive(Debug)]
 pub struct Connected {
     /// The coins that leave the set and those that enter it. A coin that is made and spent within the block is not
@@ -36,78 +33,57 @@ pub struct Connected {
     pub undo: Arc<BlockUndo>,
 }
 
-/// What the chain below a block says about it.
-#[derive(Debug, Default)]
+/// What the chain below a block says about it. `load` looks it up.
+#[derive(Debug)]
 pub struct Below {
-    /// What the coin set has for each of the block's inputs, in their order.
+    /// With the block's height.
+    pub context: InputContext,
+    /// What the UTXO set has for each of the block's inputs, in their order.
     pub coins: Vec<Option<Coin>>,
     /// The filter commitment that the block may have; `None` if nothing is asked of it.
     pub filter_commitment: Option<FilterCommitment>,
 }
 
-impl Chain {
-    /// Connects a block to the coins below it, by the rules about money, IN-01 to IN-03 and BLK-06, and by BLK-07.
-    ///
-    /// Signatures (IN-04 to IN-07) are still to be checked afterwards, with [`check_witnesses_at`]. They take most of
-    /// the time and need no order, so the node checks them on all processors.
-    ///
-    /// [`Chain::look_below`] finds out what is `below`.
-    ///
-    /// # Errors
-    /// The first rule that is broken.
-    pub(super) fn connect_block(
-        &self,
-        block: &Block,
-        ids: &BlockIds,
-        height: Height,
-        below: Below,
-    ) -> Result<Connected, RuleError> {
-        let context = self.input_context(height);
-        let mut coins = below.coins.into_iter();
-        let mut changes = CoinChanges::default();
-        changes.reserve(coin_operations(block));
-        let mut undo = BlockUndo::default();
-        let mut fees = Amount::ZERO;
-        for (transaction, txid) in block.transactions.iter().zip(&ids.txids) {
-            if !transaction.is_coinbase() {
-                let mut spent = Vec::with_capacity(transaction.inputs.len());
-                for (input, coin) in transaction.inputs.iter().zip(&mut coins) {
-                    spent.push(spend_coin(&mut changes, input.outpoint, coin)?);
-                }
-                // Freshly mined coins must wait (IN-02), and no payment pays out more than it spends (IN-03).
-                let fee = check_amounts(transaction, &spent, &context)?;
-                // Each fee is a part of coins that exist, so their sum cannot pass the supply.
-                fees = fees.checked_add(fee).unwrap_or(fees);
-                undo.spent.push(spent);
+/// Connects a block to the coins below it, by the rules about money, IN-01 to IN-03 and BLK-06, and by BLK-07.
+///
+/// Signatures (IN-04 to IN-07) are still to be checked afterwards, with [`check_witnesses_at`]. They take most of
+/// the time and need no order, so the node checks them on all processors.
+///
+/// # Errors
+/// The first rule that is broken.
+pub fn connect_block(params: &Params, block: &Block, ids: &BlockIds, below: Below) -> Result<Connected, RuleError> {
+    let height = below.context.height;
+    let mut coins = below.coins.into_iter();
+    let mut changes = CoinChanges::default();
+    changes.reserve(coin_operations(block));
+    let mut undo = BlockUndo::default();
+    let mut fees = Amount::ZERO;
+
+    for (transaction, txid) in block.transactions.iter().zip(&ids.txids) {
+        if !transaction.is_coinbase() {
+            let mut spent = Vec::with_capacity(transaction.inputs.len());
+            for (input, coin) in transaction.inputs.iter().zip(&mut coins) {
+                spent.push(spend_coin(&mut changes, input.outpoint, coin)?);
             }
-            for (outpoint, coin) in coins_made_by(transaction, *txid, height) {
-                change_coin(&mut changes, outpoint, None, Some(coin));
-            }
+            // Freshly mined coins must wait (IN-02), and no payment pays out more than it spends (IN-03).
+            let fee = check_amounts(transaction, &spent, &below.context)?;
+            // Each fee is a part of coins that exist, so their sum cannot pass the supply.
+            fees = fees.checked_add(fee).unwrap_or(fees);
+            undo.spent.push(spent);
         }
-        if let Some(coinbase) = block.transactions.first() {
-            // The miner gets the subsidy and the fees, and no more (BLK-06).
-            check_coinbase_value(coinbase, subsidy(self.params(), height), fees)?;
-            if let Some(expected) = below.filter_commitment {
-                check_filter_commitments(coinbase, expected)?;
-            }
+        for (outpoint, coin) in coins_made_by(transaction, *txid, height) {
+            change_coin(&mut changes, outpoint, None, Some(coin));
         }
-        Ok(Connected { changes, undo: Arc::new(undo) })
     }
 
-    /// Looks up what [`Chain::connect_block`] needs to know. All coins are read together, since a disk can look for many
-    /// at the same time.
-    ///
-    /// # Errors
-    /// Those of the store.
-    pub(super) fn look_below(&self, block: &Block) -> Result<Below, ChainError> {
-        let inputs = block.transactions.iter().flat_map(|transaction| &transaction.inputs);
-        let outpoints: Vec<OutPoint> = inputs.map(|input| input.outpoint).collect();
-        let coins = self.coins.get_to_spend(&*self.store, &outpoints)?;
-        let commits = block.transactions.first().and_then(FilterCommitment::of_coinbase).is_some();
-        let parent = self.index.find(&block.header.prev_block).filter(|_| commits);
-        let filter_commitment = parent.map(|parent| self.filter_commitment_above(parent)).transpose()?.flatten();
-        Ok(Below { coins, filter_commitment })
+    if let Some(coinbase) = block.transactions.first() {
+        // The miner gets the subsidy and the fees, and no more (BLK-06).
+        check_coinbase_value(coinbase, subsidy(params, height), fees)?;
+        if let Some(expected) = below.filter_commitment {
+            check_filter_commitments(coinbase, expected)?;
+        }
     }
+    Ok(Connected { changes, undo: Arc::new(undo) })
 }
 
 /// Takes a coin out of the set. A **double spend** is refused here (IN-01): the coin was spent by an earlier block, and
@@ -122,7 +98,7 @@ fn spend_coin(changes: &mut CoinChanges, outpoint: OutPoint, below: Option<Coin>
     Ok(coin)
 }
 
-/// Disconnects a block: what it made leaves the coin set, and what it spent comes back. The last transaction goes
+/// Disconnects a block: what it made leaves the UTXO set, and what it spent comes back. The last transaction goes
 /// first, since it may have spent coins of those before it.
 pub fn disconnect_block(block: &Block, ids: &BlockIds, undo: &BlockUndo, height: Height) -> CoinChanges {
     let mut changes = CoinChanges::default();
@@ -141,30 +117,30 @@ pub fn disconnect_block(block: &Block, ids: &BlockIds, undo: &BlockUndo, height:
     changes
 }
 
-/// Checks the witnesses of the transactions at these places of a connected block, IN-04 to IN-07: the owners of the coins
+/// Checks the witnesses of the transactions at these indexes of a connected block, IN-04 to IN-07: the owners of the coins
 /// agree to spend them.
 ///
 /// # Errors
-/// The first place with a broken rule, and the rule.
+/// The first index with a broken rule, and the rule.
 pub fn check_witnesses_at(
-    places: &[usize],
+    indexes: &[usize],
     block: &Block,
     undo: &BlockUndo,
     context: &InputContext,
     verify: &mut Verify<'_>,
 ) -> Result<(), (usize, RuleError)> {
-    for &place in places {
-        if let Some(transaction) = block.transactions.get(place) {
-            let spent = spent_at(undo, place);
-            check_witnesses_with(transaction, spent, context, verify).map_err(|error| (place, error))?;
+    for &index in indexes {
+        if let Some(transaction) = block.transactions.get(index) {
+            let spent = spent_at(undo, index);
+            check_witnesses_with(transaction, spent, context, verify).map_err(|error| (index, error))?;
         }
     }
     Ok(())
 }
 
-/// The coins that the transaction at a place spends; none for the coinbase, which is at 0.
-pub fn spent_at(undo: &BlockUndo, place: usize) -> &[Coin] {
-    place.checked_sub(1).and_then(|place| undo.spent.get(place)).map_or(&[], Vec::as_slice)
+/// The coins that the transaction at an index spends; none for the coinbase, which is at 0.
+pub fn spent_at(undo: &BlockUndo, index: usize) -> &[Coin] {
+    index.checked_sub(1).and_then(|index| undo.spent.get(index)).map_or(&[], Vec::as_slice)
 }
 
 /// The coins that a transaction makes at `height`.

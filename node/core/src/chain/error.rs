@@ -3,6 +3,7 @@
 use tally_consensus::error::{RuleError, RuleId};
 use tally_primitives::hash::BlockHash;
 
+use crate::chain::index::EntryId;
 use crate::chain::store::StoreError;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -56,19 +57,62 @@ impl ChainError {
         )
     }
 
-    pub(crate) fn no_longer_valid(hash: BlockHash, error: &RuleError) -> ChainError {
-        ChainError::Inconsistent { what: format!("block {hash}{NO_LONGER_VALID}{error}") }
-    }
-
     /// The block that was valid once and breaks a rule today, if that is the error.
     ///
     /// The chain blames its store for that. But in a sound store, the rules have changed or the first verdict was wrong.
     pub fn block_no_longer_valid(&self) -> Option<BlockHash> {
         let Self::Inconsistent { what } = self else { return None };
-        let (start, _) = what.split_once(NO_LONGER_VALID)?;
+        NoLongerValid::block_named_in(what)
+    }
+}
+
+/// Why a step cannot connect a block.
+pub(super) enum ConnectError {
+    /// The block breaks a rule.
+    Invalid { id: EntryId, error: RuleError },
+    /// Nothing is known about the block.
+    Store(StoreFault),
+}
+
+impl From<ChainError> for ConnectError {
+    fn from(error: ChainError) -> Self {
+        Self::Store(error.into())
+    }
+}
+
+/// How the store has made a step fail.
+pub(super) enum StoreFault {
+    /// It does not have a body that it said it had.
+    BodyLost(EntryId),
+    NoLongerValid(NoLongerValid),
+    Chain(ChainError),
+}
+
+impl From<ChainError> for StoreFault {
+    fn from(error: ChainError) -> Self {
+        Self::Chain(error)
+    }
+}
+
+/// A block that was connected once breaks a rule with the store's coins.
+///
+/// [`ChainError`] is stable, and cannot get a variant for this. So it becomes a text when it leaves the chain.
+pub(super) struct NoLongerValid {
+    pub hash: BlockHash,
+    pub error: RuleError,
+}
+
+impl NoLongerValid {
+    const AFTER_HASH: &str = " was connected before, and now: ";
+
+    fn block_named_in(text: &str) -> Option<BlockHash> {
+        let (start, _) = text.split_once(Self::AFTER_HASH)?;
         start.rsplit(' ').next()?.parse().ok()
     }
 }
 
-/// Follows the block's hash in [`ChainError::no_longer_valid`]. The enum is stable, so it cannot get a variant for that.
-const NO_LONGER_VALID: &str = " was connected before, and now: ";
+impl From<NoLongerValid> for ChainError {
+    fn from(NoLongerValid { hash, error }: NoLongerValid) -> Self {
+        Self::Inconsistent { what: format!("block {hash}{}{error}", NoLongerValid::AFTER_HASH) }
+    }
+}

@@ -5,12 +5,48 @@
 //!
 //! 1. [`Chain::stage_block`] receives it (`accept`). [`check_header`] and [`check_block`] find out what can be known
 //!    without its coins; then it is stored.
-//! 2. [`Chain::activate`] sees that its chain has more work than the active one (`activate`).
-//! 3. [`Chain::connect_block`] spends its coins and makes new ones (`connect`). This is where a double spend is
-//!    refused.
-//! 4. [`Chain::make_tip`] makes it the tip (`activate`).
-//! 5. [`Chain::take_changes`] hands out what has to be stored. Nothing is written here; the driver does that. Until it
+//! 2. [`Chain::activate`] moves to the best branch. **Read `step` in `activate.rs` first**: it chooses the branch,
+//!    disconnects, connects, verifies, and then commits or rejects.
+//! 3. [`Chain::take_changes`] hands out what has to be stored. Nothing is written here; the driver does that. Until it
 //!    says so, with [`Chain::changes_applied`], everything handed out stays visible.
+//!
+//! # Map
+//!
+//! These are the *parts* of the chain. Each owns its state and has no access to [`Chain`]; `docs/tests/node.rs` checks
+//! that.
+//!
+//! | module | what |
+//! |---|---|
+//! | `tip` | the last block of a chain, and how it moves |
+//! | [`ids`] | the ids of a block's transactions |
+//! | [`store`] | what the chain reads from a store, and what it hands out |
+//! | [`coins`] | the UTXO set |
+//! | [`index`] | the tree of all headers |
+//! | `error` | why the chain refuses something, or cannot continue |
+//! | `writes` | what has changed and is not stored yet |
+//! | `active` | the branch that is connected |
+//! | `candidates` | which branch is the best |
+//! | `catching_up` | whether the node waits for blocks |
+//! | `connect` | what a block does to the UTXO set: this is where a double spend is refused |
+//! | [`signatures`] | when signatures are verified in batches |
+//! | `witnesses` | which witnesses are checked, and on which threads |
+//! | `window` | the blocks that one step connects |
+//! | [`filters`] | compact filters for light wallets |
+//!
+//! These add methods to [`Chain`], which combine the parts.
+//!
+//! | module | what |
+//! |---|---|
+//! | `open` | the start |
+//! | `accept` | headers, blocks, proposals, and the operator's verdicts |
+//! | `activate` | one step toward the best branch |
+//! | `steps` | how many steps are taken at a time |
+//! | `load` | what a step reads |
+//! | `verify` | witnesses outside a step |
+//! | `repair` | what happens if the store is damaged |
+//! | [`deployments`] | which changes of the rules are active |
+//! | [`query`] | questions about blocks, branches and filters |
+//! | [`review`] | what is wrong with a block |
 //!
 //! [`check_header`]: tally_consensus::header::check_header
 //! [`check_block`]: tally_consensus::block::check_block
@@ -27,14 +63,18 @@ mod error;
 pub mod filters;
 pub mod ids;
 pub mod index;
+mod load;
 mod open;
 pub mod query;
 mod repair;
 pub mod review;
 pub mod signatures;
-mod speed;
+mod steps;
 pub mod store;
 mod tip;
+mod verify;
+mod window;
+mod witnesses;
 mod writes;
 
 use std::sync::atomic::AtomicBool;
@@ -58,9 +98,8 @@ use crate::chain::filters::MadeFilters;
 use crate::chain::ids::{BlockIds, REMEMBERED_BLOCKS};
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::repair::Damage;
-use crate::chain::signatures::{SyncState, Verifier};
-use crate::chain::speed::{Ahead, VerifiedCache};
 use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats};
+use crate::chain::witnesses::Witnesses;
 use crate::chain::writes::Writes;
 use crate::input::{Recent, WallClock};
 
@@ -76,13 +115,7 @@ pub struct Chain {
     index: BlockIndex,
     active: ActiveChain,
     candidates: Candidates,
-    /// Behind a lock, since the mempool verifies while it shares the chain.
-    verified: Mutex<VerifiedCache>,
-    verifier: Arc<Verifier>,
-    sync_state: SyncState,
-    ahead: Option<Ahead>,
-    /// The operator vouches for the witnesses of this block and of those below it.
-    assumed_valid: Option<BlockHash>,
+    witnesses: Witnesses,
 
     store: Box<dyn ChainStore>,
     coins: CoinsCache,
@@ -151,10 +184,6 @@ impl Chain {
 
     pub fn index(&self) -> &BlockIndex {
         &self.index
-    }
-
-    pub fn verifier(&self) -> &Arc<Verifier> {
-        &self.verifier
     }
 
     pub fn clock(&self) -> WallClock {

@@ -15,8 +15,9 @@ use crate::chain::coins::{CoinsCache, change_coin};
 use crate::chain::filters::MadeFilters;
 use crate::chain::index::BlockIndex;
 use crate::chain::repair::Damage;
-use crate::chain::signatures::{SyncState, Verification, Verifier};
+use crate::chain::signatures::Verification;
 use crate::chain::store::{BlockStatus, BlockUndo, ChainStore, CoinChanges};
+use crate::chain::witnesses::Witnesses;
 use crate::chain::writes::Writes;
 use crate::chain::{Activation, Chain, ChainError};
 use crate::input::{Recent, WallClock};
@@ -48,11 +49,7 @@ impl Chain {
             active: ActiveChain::up_to(&index, index.genesis()),
             index,
             candidates: Candidates::new(),
-            verified: Mutex::default(),
-            verifier: Arc::new(Verifier::new(verification)),
-            sync_state: SyncState::default(),
-            ahead: None,
-            assumed_valid: None,
+            witnesses: Witnesses::new(verification),
             store,
             coins: CoinsCache::default(),
             writes: Writes::default(),

@@ -12,7 +12,7 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 
-use crate::chain::connect::{Below, check_witnesses_at, disconnect_block};
+use crate::chain::connect::{Below, check_witnesses_at, connect_block, disconnect_block};
 use crate::chain::filters::{FilterReader, FilterRecord};
 use crate::chain::index::EntryId;
 use crate::chain::store::{BlockStatus, BlockUndo, CoinChanges};
@@ -201,13 +201,13 @@ impl Chain {
         let (hash, block, undo) = self.connected_at(height)?;
         let inputs = block.transactions.iter().flat_map(|transaction| &transaction.inputs);
         let coins = inputs.map(|input| self.coin_in(rewind, &input.outpoint)).collect::<Result<_, _>>()?;
-        let below = Below { coins, filter_commitment: None };
+        let context = self.input_context(height);
+        let below = Below { context, coins, filter_commitment: None };
         let broken = |error| inconsistent(&hash, format!("connected again it breaks a rule: {error}"));
-        let connected = self.connect_block(&block, &self.block_ids(&hash, &block), height, below).map_err(broken)?;
+        let connected = connect_block(&self.params, &block, &self.block_ids(&hash, &block), below).map_err(broken)?;
         if connected.undo != undo {
             return Err(inconsistent(&hash, "its undo data is not what it spends".to_owned()));
         }
-        let context = self.input_context(height);
         // The coinbase spends nothing.
         let places: Vec<_> = (1..block.transactions.len()).collect();
         check_witnesses_at(&places, &block, &undo, &context, &mut Verify::Now).map_err(|(_, error)| broken(error))?;

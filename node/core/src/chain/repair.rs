@@ -8,10 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tally_consensus::block::check_block_with;
+use tally_consensus::error::RuleError;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
+use crate::chain::error::{NoLongerValid, StoreFault};
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
 use crate::chain::store::BlockStatus;
@@ -37,6 +39,16 @@ pub struct BlockedReorg {
 }
 
 impl Chain {
+    /// Fails if the store may be the reason why a block breaks a rule.
+    pub(super) fn rule_out_damage(&mut self, id: EntryId, error: &RuleError) -> Result<(), StoreFault> {
+        // An older version may have connected a block that a newer rule forbids. Any other block stays valid.
+        let entry = self.index.get(id);
+        if entry.status == BlockStatus::Connected && error.rule_id().change().is_none() {
+            return Err(StoreFault::NoLongerValid(NoLongerValid { hash: entry.hash, error: error.clone() }));
+        }
+        Ok(self.audit_before_blaming()?)
+    }
+
     /// Has the store read through all coins before a block is marked invalid because of them: a disk that has lost a
     /// coin must not make the node refuse an honest block forever. This happens once for each tip, so an attacker who
     /// wants to keep the store busy pays with the work of a block each time.
@@ -112,13 +124,9 @@ impl Chain {
         Some(BlockedReorg { block: Position { hash: lost.hash, height: lost.height }, fork })
     }
 
-    /// As [`Chain::disconnect_tip`]. If the store has lost the tip, it stays, and only its descendants are candidates.
-    pub(super) fn disconnect_tip_unless_lost(&mut self) -> Result<usize, ChainError> {
-        let hash = match self.disconnect_tip() {
-            Err(ChainError::TooDeep { hash, .. }) => hash,
-            outcome => return outcome,
-        };
-
+    /// The store has lost what disconnecting the tip needs. So the tip stays, and only its descendants are candidates.
+    pub(super) fn block_reorg(&mut self) -> Result<(), ChainError> {
+        let hash = self.tip().hash;
         if self.block(&hash)?.is_none() {
             self.body_lost(&hash);
         }
@@ -127,7 +135,7 @@ impl Chain {
 
         // A driver may rebuild its store from the better branch.
         self.flush();
-        Ok(0)
+        Ok(())
     }
 
     /// Tries the reorganisation again if this block was in its way. A store makes lost undo data from other blocks, so

@@ -8,11 +8,9 @@ use tally_consensus::error::{ParentFault, RuleError};
 use tally_consensus::header::{check_header, check_header_alone};
 use tally_primitives::block::Block;
 use tally_primitives::merkle;
-use tally_primitives::spending::Verify;
 use tally_primitives::units::{Height, Timestamp};
 
-use crate::chain::connect::{Below, check_witnesses_at, disconnect_block};
-use crate::chain::ids::BlockIds;
+use crate::chain::connect::{Below, disconnect_block};
 use crate::chain::store::BlockStatus;
 use crate::chain::{Chain, ChainError};
 
@@ -72,13 +70,7 @@ impl Chain {
             return Ok(has_passed.then_some(Ok(())));
         };
 
-        let ids = BlockIds::of(block);
-        Ok(Some(self.connect_block(block, &ids, height, below).and_then(|connected| {
-            let unchecked = self.unchecked_places(&ids, &connected.undo, height);
-            let context = self.input_context(height);
-            check_witnesses_at(&unchecked, block, &connected.undo, &context, &mut Verify::Now)
-                .map_err(|(_, error)| error)
-        })))
+        Ok(Some(self.check_spends(block, below)))
     }
 
     /// [`Chain::look_below`] as of the block's parent; `None` unless that is a recent block of the active chain.
@@ -88,7 +80,7 @@ impl Chain {
             return Ok(None);
         }
 
-        let mut below = self.look_below(block)?;
+        let mut below = self.look_below(block, height)?;
         let mut restored = BTreeMap::new();
         let mut bytes = 0;
         for height in (height.get()..=tip).rev().map(Height::new) {

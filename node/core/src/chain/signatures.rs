@@ -1,4 +1,4 @@
-//! Speed: signatures in batches, for old blocks. libsecp256k1 verifies all others, and decides about every new payment.
+//! Signatures in batches, for old blocks. libsecp256k1 verifies all others, and decides about every new payment.
 //!
 //! Our own curve arithmetic accepts a batch alone. It never refuses one alone: libsecp256k1 then verifies each
 //! signature, and its verdict counts. Every batch passes through [`Verifier::run`], and no cache keeps its verdict.
@@ -20,14 +20,13 @@
 //! Batches *end*, whether active or paused, with a [`Disagreement`], a disconnected block or a halt of the node. Then
 //! they never resume. With [`Verification::OneByOne`] they never begin.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tally_primitives::batch::SignatureBatch;
-use tally_primitives::hash::BlockHash;
 use tally_primitives::spending::Verify;
 
-use crate::chain::Chain;
-use crate::chain::index::EntryId;
+use crate::chain::index::{BlockIndex, EntryId};
 
 /// Headers above a block, from which on a batch may accept its signatures.
 const BURIED_BLOCKS: u32 = 6;
@@ -95,6 +94,11 @@ impl Verifier {
         verdict
     }
 
+    /// Whether a batch may accept the signatures of a block that is being connected.
+    pub(super) fn may_batch(&self, index: &BlockIndex, id: EntryId) -> bool {
+        self.uses_batches() && is_buried(index, id)
+    }
+
     fn uses_batches(&self) -> bool {
         self.allows_batches.load(Ordering::Relaxed) && !self.is_paused.load(Ordering::Relaxed)
     }
@@ -105,69 +109,71 @@ impl Verifier {
     }
 }
 
-/// What the chain needs to know to find the end of a sync.
-#[derive(Debug, Default)]
-pub(super) struct SyncState {
+/// Pauses, resumes and ends the batches of one chain.
+#[derive(Debug)]
+pub(super) struct Batches {
+    verifier: Arc<Verifier>,
     /// A block has arrived since the chain was opened.
-    pub has_received_block: bool,
+    has_received_block: bool,
     /// The last header of a full round, after which the peer probably has more.
-    round_end: Option<BlockHash>,
+    round_end: Option<EntryId>,
 }
 
-impl Chain {
-    /// Whether a batch may accept the signatures of a block that is being connected.
-    pub(super) fn may_batch(&self, id: EntryId) -> bool {
-        self.uses_batches() && self.is_buried(id)
+impl Batches {
+    pub fn new(verification: Verification) -> Self {
+        Self { verifier: Arc::new(Verifier::new(verification)), has_received_block: false, round_end: None }
     }
 
-    pub(crate) fn uses_batches(&self) -> bool {
+    pub fn verifier(&self) -> &Arc<Verifier> {
+        &self.verifier
+    }
+
+    pub fn are_active(&self) -> bool {
         self.verifier.uses_batches()
     }
 
     /// Nothing turns batches on again.
-    pub(crate) fn end_batches(&mut self) {
+    pub fn end(&mut self) {
         self.verifier.allows_batches.store(false, Ordering::Relaxed);
     }
 
-    pub(crate) fn pause_batches(&mut self) {
+    pub fn pause(&mut self) {
         self.verifier.is_paused.store(true, Ordering::Relaxed);
     }
 
     /// To be called before blocks are connected.
-    pub(super) fn resume_batches_if_behind(&mut self) {
+    pub fn resume_if_behind(&mut self, index: &BlockIndex, tip: EntryId) {
         let is_paused = &self.verifier.is_paused;
-        if is_paused.load(Ordering::Relaxed) && self.depth_of(self.tip_id()) > Some(RESUME_GAP_BLOCKS) {
+        if is_paused.load(Ordering::Relaxed) && depth_of(index, tip) > Some(RESUME_GAP_BLOCKS) {
             is_paused.store(false, Ordering::Relaxed);
         }
     }
 
-    /// To be called after blocks were connected.
-    pub(super) fn pause_batches_if_caught_up(&mut self) {
-        let awaits_headers = self.sync_state.round_end == Some(self.best_header_hash());
-        if self.sync_state.has_received_block && !awaits_headers && !self.is_buried(self.tip_id()) {
-            self.pause_batches();
+    /// To be called after blocks were connected or rejected: a bad block may take the best header with it.
+    pub fn pause_if_caught_up(&mut self, index: &BlockIndex, tip: EntryId) {
+        let awaits_headers = self.round_end == Some(index.best_header());
+        if self.has_received_block && !awaits_headers && !is_buried(index, tip) {
+            self.pause();
         }
     }
 
-    /// A full message of headers ended with `last`. This counts only far from the tip: otherwise a peer could prolong
-    /// a sync forever, by announcing each new block at the end of a full message.
-    pub(crate) fn expect_headers_after(&mut self, last: BlockHash) {
-        if self.is_far_behind() && last == self.best_header_hash() {
-            self.sync_state.round_end = Some(last);
-        }
+    pub fn note_received_block(&mut self) {
+        self.has_received_block = true;
     }
 
-    fn is_buried(&self, id: EntryId) -> bool {
-        self.depth_of(id) >= Some(BURIED_BLOCKS)
+    pub fn note_round_end(&mut self, header: EntryId) {
+        self.round_end = Some(header);
     }
+}
 
-    /// How far the best header is above a block; `None` if it does not descend from the block.
-    fn depth_of(&self, id: EntryId) -> Option<u32> {
-        let best = self.index.best_header();
-        let height = self.index.get(id).height;
-        let depth = self.index.get(best).height.get().saturating_sub(height.get());
-        (self.index.ancestor(best, height) == Some(id)).then_some(depth)
-    }
+fn is_buried(index: &BlockIndex, id: EntryId) -> bool {
+    depth_of(index, id) >= Some(BURIED_BLOCKS)
+}
+
+/// How far the best header is above a block; `None` if it does not descend from the block.
+fn depth_of(index: &BlockIndex, id: EntryId) -> Option<u32> {
+    let best = index.best_header();
+    index.leads_to(id, best).then(|| index.get(best).height.get() - index.get(id).height.get())
 }
 
 #[cfg(test)]

@@ -13,10 +13,11 @@ use tally_wire::limits::MAX_LOCATOR_HASHES as MAX_LOCATOR;
 
 use crate::chain::ChainError;
 use crate::chain::coins::{CoinFigures, CoinSetHash, CoinsCache, change_coin};
+use crate::chain::error::NoLongerValid;
 use crate::chain::index::{BlockIndex, EntryId};
-use crate::chain::speed::VerifiedCache;
 use crate::chain::store::memory::MemoryStore;
 use crate::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinStats};
+use crate::chain::witnesses::VerifiedCache;
 use crate::chain::writes::Writes;
 
 fn header(prev_block: BlockHash, nonce: u32, time: u32) -> Header {
@@ -301,7 +302,7 @@ fn many_waiting_figures_need_no_stack() {
 fn an_error_names_the_block_no_longer_valid() {
     let hash = header(BlockHash::ZERO, 7, 0).hash();
     let broken = RuleError::MissingCoin { outpoint: OutPoint { txid: Txid::ZERO, index: 0 } };
-    assert_eq!(ChainError::no_longer_valid(hash, &broken).block_no_longer_valid(), Some(hash));
+    assert_eq!(ChainError::from(NoLongerValid { hash, error: broken.clone() }).block_no_longer_valid(), Some(hash));
 
     let damage = ChainError::Inconsistent { what: format!("block {hash}: it has no undo") };
     assert_eq!(damage.block_no_longer_valid(), None);

@@ -4,15 +4,15 @@ use tally_primitives::spending::Verify;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use crate::chain::connect::{Connected, check_witnesses_at, disconnect_block};
+use crate::chain::connect::{Connected, check_witnesses_at, connect_block, disconnect_block};
 use crate::chain::ids::BlockIds;
 use crate::chain::store::CoinChange;
 use crate::testing::{BlockBuilder, TestChain, allocations, outputs_of, params, pay_on, split};
 
 /// Tries a block on top of the tip.
 fn connect(test: &TestChain, block: &Block) -> Result<Connected, RuleError> {
-    let below = test.chain.look_below(block).unwrap();
-    test.chain.connect_block(block, &BlockIds::of(block), test.chain.tip().height.next(), below)
+    let below = test.chain.look_below(block, test.chain.tip().height.next()).unwrap();
+    connect_block(&params(), block, &BlockIds::of(block), below)
 }
 
 #[test]

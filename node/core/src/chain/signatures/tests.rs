@@ -18,7 +18,7 @@ use crate::testing::{BlockBuilder, TestChain, add_block, allocations, key, now, 
 impl Chain {
     /// Gives the chain faulty arithmetic, so that a forgery passes exactly where a batch decides.
     pub(crate) fn accept_every_batch(&mut self) {
-        Arc::get_mut(&mut self.verifier).unwrap().is_valid = |_| true;
+        Arc::get_mut(&mut self.witnesses.batches_mut().verifier).unwrap().is_valid = |_| true;
     }
 }
 
@@ -318,9 +318,9 @@ fn batches_never_resume_if_turned_off() {
 #[test]
 fn batches_never_resume_after_a_disagreement() {
     let mut test = TestChain::new();
-    Arc::get_mut(&mut test.chain.verifier).unwrap().is_valid = |_| false;
-    assert!(test.chain.verifier.run(|verify| is_signed_by(&rich_key(), verify)));
-    assert_eq!(test.chain.verifier.take_disagreement(), Some(Disagreement));
+    Arc::get_mut(&mut test.chain.witnesses.batches_mut().verifier).unwrap().is_valid = |_| false;
+    assert!(test.chain.verifier().run(|verify| is_signed_by(&rich_key(), verify)));
+    assert_eq!(test.chain.verifier().take_disagreement(), Some(Disagreement));
     test.chain.accept_every_batch();
 
     test.mine(1, 0);

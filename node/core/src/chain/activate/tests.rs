@@ -3,10 +3,8 @@ use std::sync::Arc;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-use super::{Collected, Part, Unchecked};
 use crate::chain::connect::coin_operations;
 use crate::chain::ids::BlockIds;
-use crate::chain::store::BlockUndo;
 use crate::testing::{BlockBuilder, TestChain, allocations, branch_on, now, outputs_of, params, pay_on, split};
 
 /// A chain, and the block that it connects next: 100 payments that no mempool has checked. One may have a forged
@@ -44,7 +42,6 @@ fn a_forged_signature_is_left_to_connecting() {
     assert_eq!(activation.rejected.iter().map(|rejection| rejection.hash).collect::<Vec<_>>(), [hash]);
 }
 
-/// How many blocks the window has when a thread finds the forged signature is a matter of luck.
 #[test]
 fn a_bad_block_counts_as_one_operation() {
     let (params, mut test) = (params(), TestChain::new());
@@ -65,40 +62,4 @@ fn a_bad_block_counts_as_one_operation() {
     let operations = test.chain.connect_toward(target, &mut rejected).unwrap();
     assert_eq!((rejected[0].hash, test.chain.tip().hash), (bad.hash(), good.hash()));
     assert_eq!(operations, coin_operations(&good) + 1);
-}
-
-/// Blocks that have this many transactions each, with one input.
-fn collect(blocks: usize, transactions: usize) -> Collected {
-    let test = TestChain::new();
-    let coin = test.coin(&allocations(&params())[0].0).unwrap();
-    let mut collected = Collected::default();
-    for number in 0..blocks {
-        let unchecked = Unchecked {
-            block: Arc::new(params().genesis()),
-            undo: Arc::new(BlockUndo { spent: vec![vec![coin]; transactions] }),
-            places: (1..=transactions).collect(),
-            context: test.chain.input_context(Height::new(1)),
-        };
-        collected.add(Part::all_of(number, unchecked));
-    }
-    collected
-}
-
-#[test]
-fn batches_span_blocks_and_share_the_work_evenly() {
-    let sizes = |blocks, transactions, threads| -> Vec<usize> {
-        let batches = collect(blocks, transactions).take_batches(threads);
-        batches.iter().map(|batch| batch.iter().map(Part::inputs).sum()).collect()
-    };
-    assert_eq!(sizes(3, 2_000, 1), [6_000]);
-    assert_eq!(sizes(3, 2_000, 2), [3_024, 2_976]);
-    assert_eq!(sizes(100, 3, 2), [300], "small blocks go together too");
-    assert_eq!(sizes(4, 2_000, 1), [6_192, 1_808], "memory is limited");
-}
-
-#[test]
-fn many_processors_do_not_wait_for_large_batches() {
-    assert!(!collect(2, 2_000).is_enough_for(2));
-    assert!(collect(3, 2_000).is_enough_for(2));
-    assert!(collect(1, 2_000).is_enough_for(4));
 }

@@ -1,0 +1,70 @@
+//! The blocks that one step connects on top of the tip.
+//!
+//! Their coins have moved, but nothing else has changed, and nothing has left for the store. So they are easy to take back
+//! if a witness turns out to be bad. At the end of a synced chain, a window has one block.
+
+use std::sync::Arc;
+
+use crate::chain::connect::Connected;
+use crate::chain::ids::BlockIds;
+use crate::chain::index::{BlockIndex, EntryId};
+use crate::chain::witnesses::{BadWitness, Checks, Unchecked};
+
+/// Inputs to verify after which the window is full: enough to keep many processors busy, few enough to take back.
+const WINDOW_INPUTS: usize = 10_000;
+
+pub(super) struct Window {
+    /// The lowest first.
+    blocks: Vec<PendingBlock>,
+    checks: Checks,
+}
+
+/// A block that waits for the verdict on its witnesses.
+pub(super) struct PendingBlock {
+    pub id: EntryId,
+    pub ids: Arc<BlockIds>,
+    pub connected: Connected,
+    pub operations: usize,
+}
+
+impl Window {
+    pub fn new(checks: Checks) -> Self {
+        Self { blocks: Vec::new(), checks }
+    }
+
+    pub fn last(&self) -> Option<EntryId> {
+        self.blocks.last().map(|block| block.id)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.checks.inputs() >= WINDOW_INPUTS
+    }
+
+    pub fn push(&mut self, block: PendingBlock) {
+        self.blocks.push(block);
+    }
+
+    pub fn add_witnesses(&mut self, index: &BlockIndex, unchecked: &Unchecked) {
+        self.checks.add(index, unchecked);
+    }
+
+    /// Fails with the first bad witness of the lowest block that has one.
+    pub fn verify_witnesses(&mut self) -> Result<(), BadWitness> {
+        self.checks.finish()
+    }
+
+    /// Removes a block and those above it, and returns them with the highest first.
+    pub fn remove_from(&mut self, id: EntryId) -> impl Iterator<Item = PendingBlock> {
+        let kept = self.blocks.iter().take_while(|block| block.id != id).count();
+        self.blocks.drain(kept..).rev()
+    }
+
+    /// The lowest first.
+    pub fn into_blocks(self) -> Vec<PendingBlock> {
+        self.blocks
+    }
+}
