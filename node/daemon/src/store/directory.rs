@@ -18,7 +18,7 @@ use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 use super::config::StoreConfig;
 use super::error::{LockError, OpenError};
 use super::flat::{FlatError, FlatFiles, Kind, Position};
-use super::index::{Engine, fjall, redb, replacement};
+use super::names::{Engine, fjall, redb, replacement};
 use super::ownership::{Maker, find_obstacle, index_entries};
 use super::{filters, tree};
 use crate::machine::{ADDRESSES_FILE, BANS_FILE, FEES_FILE, KEY_FILE, MEMPOOL_FILE, is_refusal};

@@ -10,7 +10,8 @@ use super::config::StoreConfig;
 use super::coverage::has_first_block;
 use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, engine_of_index, read_if_there, refuse_obstacles};
 use super::error::OpenError;
-use super::index::{Engine, IndexStore, Table, fjall};
+use super::index::{Engine, IndexStore, Table};
+use super::names::fjall::JOURNAL;
 use super::problem::Problem;
 use super::records::{self, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, Rebuilding, TagKey, Version};
 use super::{Result, Store, damaged, tree};
@@ -121,7 +122,7 @@ pub fn describe(config: &StoreConfig, lock: &Arc<FileLock>, index: Box<dyn Index
 /// The path to name if the index has lost its latest commits: its journal if that is gone, or else all of it.
 fn latest_changes(data_dir: &Path) -> PathBuf {
     let index = data_dir.join(INDEX_DIRECTORY);
-    let journal = index.join(fjall::JOURNAL);
+    let journal = index.join(JOURNAL);
     if Engine::found_in(&index) == Some(Engine::Fjall) && tree::is_absent(&journal) { journal } else { index }
 }
 

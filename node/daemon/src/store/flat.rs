@@ -22,6 +22,8 @@ use super::ownership::Maker;
 use super::tree;
 use crate::machine::{self, failpoint};
 
+pub use super::names::Kind;
+
 type Result<T, E = FlatError> = std::result::Result<T, E>;
 
 /// Size of what a record begins with: kind, length of the payload, and block.
@@ -33,42 +35,6 @@ pub const RECORD_HEADER_SIZE: usize = START_SIZE + 4;
 /// The longest payload of a record, in bytes. A block has at most 1 MB, and its undo data even less. A longer length is
 /// damage, and no memory is allocated for it.
 pub const MAX_PAYLOAD_SIZE: usize = 4 * 1024 * 1024;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
-    /// Blocks, in the order in which they were stored.
-    Block,
-    /// The coins that each block spent, in the order in which the blocks were connected.
-    Undo,
-}
-
-impl Kind {
-    /// The first four bytes of every record of this kind.
-    pub const fn magic(self) -> [u8; 4] {
-        match self {
-            Self::Block => *b"TBlk",
-            Self::Undo => *b"TUnd",
-        }
-    }
-
-    /// The first part of the file names.
-    pub const fn stem(self) -> &'static str {
-        match self {
-            Self::Block => "blocks",
-            Self::Undo => "undo",
-        }
-    }
-
-    /// A file name such as `blocks-00000.dat`.
-    pub fn file_name(self, number: u32) -> String {
-        format!("{}-{number:05}.dat", self.stem())
-    }
-
-    pub fn number_of(self, file_name: &str) -> Option<u32> {
-        let number = file_name.strip_prefix(self.stem())?.strip_prefix('-')?.strip_suffix(".dat")?.parse().ok()?;
-        (self.file_name(number) == file_name).then_some(number)
-    }
-}
 
 fn checksum(start: &[u8], payload: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(start), payload)

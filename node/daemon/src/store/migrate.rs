@@ -17,8 +17,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::directory::INDEX_DIRECTORY;
 use super::error::OpenError;
-use super::index::replacement::{self, COPIED, COPYING};
+use super::index::replacement;
 use super::index::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
+use super::names::replacement::{COPIED, COPYING};
 use super::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
 use super::{Store, damaged, tree};
 

@@ -3,7 +3,7 @@
 //! A reader may begin with what is written where (`directory`, `flat`, `records`), and follow a change to the disk in
 //! `writer`, `buffer` and `rows`. The engines of the index are below `index`. `open` decides what happens to a store that
 //! is damaged, and `recover` and `catch_up` continue one that was left by a kill. `ownership` tells the node's files
-//! from those of the operator.
+//! from those of the operator, by their `names`.
 //!
 //! A kill at any moment is harmless because of the order of writes. Blocks and undo data are appended and synced first.
 //! Then one transaction makes the index refer to them, for many blocks at once. So after a crash the files may have
@@ -24,6 +24,7 @@ pub mod flat;
 pub mod holdings;
 pub mod index;
 mod migrate;
+mod names;
 pub mod open;
 mod ownership;
 pub mod problem;

@@ -9,8 +9,7 @@ use std::path::{Path, PathBuf};
 
 use tally_process::files::list_directory;
 
-use super::flat::Kind;
-use super::index::{Engine, fjall, redb, replacement};
+use super::names::{Engine, Kind, fjall, redb, replacement};
 use super::tree;
 
 /// A part of the store that makes files.
@@ -97,7 +96,7 @@ fn are_blobs(entries: &[fs::DirEntry]) -> bool {
 pub fn index_entries(index: &Path, engine: Option<Engine>) -> io::Result<Vec<PathBuf>> {
     let mut entries = Maker::Replacement.entries_in(index)?;
     if let Some(engine) = engine {
-        entries.extend(engine.entries_in(index)?);
+        entries.extend(Maker::Engine(engine).entries_in(index)?);
     }
     Ok(entries)
 }

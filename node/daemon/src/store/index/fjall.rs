@@ -37,11 +37,11 @@ use super::{
     drop_guarded, guarded, guarded_by, io_error, prefixed, read_error, sync_with_parent, without_table,
 };
 use crate::machine::{self, failpoint};
+use crate::store::names::fjall::JOURNAL;
 
-pub use self::internals::{KEYSPACES, has_keyspace, is_table};
+pub use self::internals::is_table;
 
 const KEYSPACE: &str = "index";
-pub const JOURNAL: &str = "recent.log";
 /// The epoch: how often the tables have been written. This key is after those of all tables.
 const EPOCH_KEY: [u8; 1] = [u8::MAX];
 

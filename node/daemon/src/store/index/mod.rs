@@ -17,14 +17,11 @@ pub mod sled;
 pub mod strays;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::fs::{self, File};
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::str::FromStr;
 use std::sync::{Arc, Mutex};
 
-use serde::Deserialize;
 use tally_primitives::sync::lock;
 use tally_process::system::{can_sync_directory, sync_directory};
 
@@ -36,6 +33,7 @@ use super::tree;
 
 pub use self::batch::{IndexBatch, Write, Writes, fetch_each};
 pub use self::cause::IndexError;
+pub use super::names::Engine;
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 
@@ -168,30 +166,7 @@ pub enum AfterTrial {
     OpenAgain,
 }
 
-/// A storage engine of the index. Decision record 0012 compares them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Engine {
-    /// A log-structured tree with sorted runs.
-    #[default]
-    Fjall,
-    /// A tree of pages over a log.
-    Sled,
-    /// A B-tree that is copied on write, in one file.
-    Redb,
-}
-
 impl Engine {
-    pub const ALL: [Self; 3] = [Self::Fjall, Self::Sled, Self::Redb];
-
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Fjall => "fjall",
-            Self::Sled => "sled",
-            Self::Redb => "redb",
-        }
-    }
-
     /// Fails if the system refuses to open one of the engine's files. The engine's own error would not name it.
     pub fn require_readable(self, directory: &Path) -> Result<()> {
         let mut entries = self.entries_in(directory).map_err(|source| io_error("reading", directory, source))?;
@@ -229,21 +204,6 @@ impl Engine {
             Self::Sled => Box::new(SledIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
             Self::Redb => Box::new(RedbIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
         })
-    }
-}
-
-impl fmt::Display for Engine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
-impl FromStr for Engine {
-    type Err = String;
-
-    fn from_str(name: &str) -> Result<Self, String> {
-        let engine = Self::ALL.into_iter().find(|engine| engine.name() == name);
-        engine.ok_or_else(|| format!("there is no index engine {name:?}: give fjall, sled or redb"))
     }
 }
 

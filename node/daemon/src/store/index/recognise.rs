@@ -3,20 +3,13 @@
 //! Names such as `conf`, `db` and `version` are common, and the operator's files may be in the same directory. So the
 //! content decides, and names count only if no engine is proven.
 
-use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use super::{Engine, fjall, redb};
+use crate::store::names::{Engine, Signature, fjall, redb};
 use crate::store::ownership::Maker;
 use crate::store::tree;
-
-/// The first bytes of one of an engine's files.
-pub struct Signature {
-    pub file: &'static str,
-    start: &'static [u8],
-}
 
 impl Signature {
     fn is_in(&self, directory: &Path) -> bool {
@@ -34,6 +27,11 @@ fn first_bytes(path: &Path, count: usize) -> Option<Vec<u8>> {
     File::open(path).ok()?.read_exact(&mut bytes).ok().map(|()| bytes)
 }
 
+/// Whether a directory has one of the two keyspaces of fjall's index.
+fn has_keyspace(directory: &Path) -> bool {
+    ["0", "1"].iter().any(|number| directory.join(fjall::KEYSPACES).join(number).join(fjall::TABLES).is_dir())
+}
+
 /// `db` is such a common name that it needs a second sign.
 fn has_sign_of_sled(directory: &Path) -> bool {
     // A segment begins with a checksum of 4 bytes, and its position in the log with the lower 63 bits inverted.
@@ -48,17 +46,9 @@ fn has_sign_of_sled(directory: &Path) -> bool {
 }
 
 impl Engine {
-    pub const fn signature(self) -> Signature {
-        match self {
-            Self::Fjall => Signature { file: "version", start: b"FJL" },
-            Self::Sled => Signature { file: "conf", start: b"segment_size: " },
-            Self::Redb => Signature { file: redb::FILE, start: b"redb\x1a" },
-        }
-    }
-
     /// Whether `directory` has content that only this engine writes.
     pub fn is_proven_in(self, directory: &Path) -> bool {
-        self.signature().is_in(directory) || (self == Self::Fjall && fjall::has_keyspace(directory))
+        self.signature().is_in(directory) || (self == Self::Fjall && has_keyspace(directory))
     }
 
     /// Whether `directory` looks like an index of this engine whose signature is damaged.
@@ -99,14 +89,5 @@ impl Engine {
 
     pub fn entries_in(self, directory: &Path) -> io::Result<Vec<PathBuf>> {
         Maker::Engine(self).entries_in(directory)
-    }
-
-    /// Whether the engine takes an entry of this name for its own when it lists the index, or fails on it.
-    pub fn parses_name(self, name: &OsStr) -> bool {
-        match self {
-            Self::Fjall => name.to_str().is_none_or(|name| name.to_ascii_lowercase().ends_with(".jnl")),
-            Self::Sled => name.as_encoded_bytes().starts_with(b"snap."),
-            Self::Redb => false,
-        }
     }
 }

@@ -22,8 +22,7 @@ use super::{
     io_error, prefixed, read_error, require_content, sync_with_parent, without_table,
 };
 use crate::machine::failpoint;
-
-pub const FILE: &str = "index.redb";
+use crate::store::names::redb::FILE;
 
 const RECORDS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("records");
 

@@ -17,13 +17,8 @@ use tally_process::system::{free_bytes, sync_directory};
 
 use super::Engine;
 use crate::machine::failpoint;
+use crate::store::names::replacement::{COPIED, COPYING, MOVING};
 use crate::store::tree;
-
-pub const COPYING: &str = "migration-copying";
-pub const COPIED: &str = "migration-copied";
-pub const MOVING: &str = "migration-moving";
-
-pub const STEPS: [&str; 3] = [COPYING, COPIED, MOVING];
 
 /// Replaces the index by a complete copy, or deletes an incomplete one.
 pub fn finish(index: &Path) -> io::Result<()> {

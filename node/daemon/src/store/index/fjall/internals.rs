@@ -15,11 +15,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::store::index::strays::{move_strays, move_top_strays};
 use crate::store::index::{Engine, IndexError, Result, guarded, io_error, read_error, require_content};
+use crate::store::names::fjall::{KEYSPACES, TABLES};
 use crate::store::tree;
-
-/// It has a numbered directory for each keyspace. Number 0 has the names of the others.
-pub const KEYSPACES: &str = "keyspaces";
-const TABLES: &str = "tables";
 
 /// fjall ignores files with this prefix in the directory of a keyspace.
 const HIDDEN: &str = "unlisted-";
@@ -87,11 +84,6 @@ pub fn read_all_tables(keyspace: &Keyspace) -> Result<()> {
 /// Whether a file of the index never changes once it is written.
 pub fn is_table(path: &Path) -> bool {
     path.parent().is_some_and(|parent| parent.ends_with(TABLES))
-}
-
-/// Whether a directory has one of the two keyspaces of an index.
-pub fn has_keyspace(directory: &Path) -> bool {
-    ["0", "1"].iter().any(|number| directory.join(KEYSPACES).join(number).join(TABLES).is_dir())
 }
 
 /// Moves the files that fjall would mistake for its own. Its journals, keyspaces and tables have numbers as names.
