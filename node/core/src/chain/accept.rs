@@ -16,7 +16,7 @@ use tally_primitives::units::{Height, Timestamp};
 
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
-use crate::chain::steps::ACTIVATION_BUDGET;
+use crate::chain::pacing::ACTIVATION_BUDGET;
 use crate::chain::store::BlockStatus;
 use crate::chain::{Activation, Chain, ChainError, Position, StagedBlock};
 

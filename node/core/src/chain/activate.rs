@@ -4,7 +4,7 @@
 //! a **reorganisation**: some steps disconnect blocks down to the fork, and the next ones connect the better branch.
 //!
 //! Everything is consistent between two steps. So a reorganisation of any depth needs little memory, and the node can do
-//! other things in between. [`Chain::activate`] repeats them (`steps`).
+//! other things in between.
 
 use tally_consensus::error::RuleError;
 
@@ -20,20 +20,21 @@ use crate::chain::{Chain, ChainError, Rejection};
 /// What the steps of one activation have done.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// Coins spent and made: a measure of the time. A block that cannot be connected counts as one.
+    /// The coins that the committed and the disconnected blocks spend and make, and one for each block that fails.
     pub operations: usize,
     pub rejected: Vec<Rejection>,
 }
 
 impl Chain {
     /// Takes one step toward the best branch, or toward `target` if the caller has chosen one. A step either disconnects
-    /// the tip, or connects some blocks.
+    /// the tip, or connects as many blocks as fit into a [`Window`]. [`Chain::activate`] repeats it until no branch is
+    /// better than the tip. All of this happens in memory: [`Chain::take_changes`] hands it to the store later.
     ///
     /// No code undoes a reorganisation that meets a bad block. The next step simply chooses again. If the old branch is
     /// the best one without the bad block, the same steps lead back to it.
     pub(super) fn step(&mut self, target: Option<EntryId>, progress: &mut Progress) -> Result<(), StoreFault> {
-        // Choose the stored branch with the most work, among those without a block that is marked invalid. Of two equal
-        // ones, the one that was complete first wins.
+        // Choose the branch with the most work, among those whose blocks are all here and not marked invalid. Of two equal
+        // ones, the one whose blocks were all here first wins. If that is the active chain, the tip stays.
         let tip = self.tip_id();
         let Some(best) = target.or_else(|| self.candidates.best(&self.index, tip)) else {
             return Ok(());
@@ -45,8 +46,8 @@ impl Chain {
             return Ok(());
         }
 
-        // Load the next blocks of the branch, and connect them up to the first that fails. This applies the rules about
-        // coins, and changes the UTXO set. The tip does not move yet.
+        // Load the next blocks of the branch, and connect each to the UTXO set by the rules about coins. A block that
+        // breaks one changes nothing, and ends the loop. The tip does not move yet.
         let mut window = Window::new(self.witnesses.begin_checks(&self.index, tip));
         let mut outcome = Ok(());
         while outcome.is_ok()
@@ -55,8 +56,9 @@ impl Chain {
             outcome = loaded.and_then(|block| self.connect(block, &mut window));
         }
 
-        // Verify their witnesses. If one is bad, the coins of its block and of those above it are put back. This block is
-        // lower than one that has failed to connect, so its error counts.
+        // Verify their witnesses, such as signatures. Those that the node has found good before are skipped, and so are
+        // those that the operator assumes valid. A bad witness undoes its block and all above it. If a higher block has
+        // failed to connect, this error replaces that one.
         if let Err(bad) = window.verify_witnesses() {
             for block in window.remove_from(bad.block) {
                 self.coins.revert(&block.connected.changes);
@@ -64,13 +66,13 @@ impl Chain {
             outcome = Err(ConnectError::Invalid { id: bad.block, error: bad.error });
         }
 
-        // Commit the blocks that obey every rule, also if a bad one follows.
+        // Commit the blocks that obey every rule: each becomes the tip, also if a bad one follows.
         for block in window.into_blocks() {
             progress.operations += block.operations;
             self.make_tip(block);
         }
 
-        // Reject the bad block, and with it all its descendants.
+        // Reject the bad block, and with it all its descendants. The step itself fails only if the store does.
         match outcome {
             Ok(()) => Ok(()),
             Err(ConnectError::Invalid { id, error }) => self.reject(id, error, progress),
@@ -93,6 +95,8 @@ impl Chain {
         self.candidates.note_disconnected(self.active.tip_id());
         self.active.pop(&self.index);
         self.writes.disconnected(tip.hash);
+
+        // After a reorg, only libsecp256k1 verifies signatures (`signatures.rs`).
         self.end_batches();
         Ok(coin_operations(&block))
     }
@@ -101,7 +105,7 @@ impl Chain {
     fn connect(&mut self, loaded: LoadedBlock, window: &mut Window) -> Result<(), ConnectError> {
         let id = loaded.id;
         let connected = match self.witnesses.take_ahead(id).and_then(Ahead::into_verified) {
-            // `verify_ahead` has done all of the following in earlier turns.
+            // `verify_ahead` has already checked this block, with its witnesses.
             Some(connected) => connected,
             None => {
                 let below = self.look_below(&loaded.block, loaded.height)?;
@@ -135,6 +139,7 @@ impl Chain {
         self.writes.add_ids(hash, ids);
     }
 
+    /// The mark is forever, so the store must first show that its coins are sound.
     fn reject(&mut self, id: EntryId, error: RuleError, progress: &mut Progress) -> Result<(), StoreFault> {
         self.rule_out_damage(id, &error)?;
         self.mark_invalid(id);

@@ -4,11 +4,11 @@
 //! goes through these functions, in this order:
 //!
 //! 1. [`Chain::stage_block`] receives it (`accept`). [`check_header`] and [`check_block`] find out what can be known
-//!    without its coins; then it is stored.
+//!    without its coins; then the chain keeps it.
 //! 2. [`Chain::activate`] moves to the best branch. **Read `step` in `activate.rs` first**: it chooses the branch,
 //!    disconnects, connects, verifies, and then commits or rejects.
-//! 3. [`Chain::take_changes`] hands out what has to be stored. Nothing is written here; the driver does that. Until it
-//!    says so, with [`Chain::changes_applied`], everything handed out stays visible.
+//! 3. [`Chain::take_changes`] hands out what has to be stored. Nothing is written here; the driver (the daemon or the
+//!    simulator) does that. Until it calls [`Chain::changes_applied`], everything handed out stays visible.
 //!
 //! # Map
 //!
@@ -40,7 +40,7 @@
 //! | `open` | the start |
 //! | `accept` | headers, blocks, proposals, and the operator's verdicts |
 //! | `activate` | one step toward the best branch |
-//! | `steps` | how many steps are taken at a time |
+//! | `pacing` | how many steps are taken at a time |
 //! | `load` | what a step reads |
 //! | `verify` | witnesses outside a step |
 //! | `repair` | what happens if the store is damaged |
@@ -65,11 +65,11 @@ pub mod ids;
 pub mod index;
 mod load;
 mod open;
+mod pacing;
 pub mod query;
 mod repair;
 pub mod review;
 pub mod signatures;
-mod steps;
 pub mod store;
 mod tip;
 mod verify;
@@ -154,7 +154,7 @@ impl Chain {
         self.active.tip_id()
     }
 
-    /// The valid header with the most work; its chain's bodies may be missing.
+    /// The header with the most work that is not marked invalid; its chain's bodies may be missing.
     pub fn best_header(&self) -> Tip {
         self.index.tip(self.index.best_header())
     }
@@ -271,6 +271,7 @@ impl Chain {
         }
     }
 
+    /// Ends the current change set.
     fn seal(&mut self) {
         self.writes.seal(&self.index, &mut self.coins, self.active.tip().hash);
     }

@@ -125,7 +125,7 @@ impl Chain {
     }
 
     /// The store has lost what disconnecting the tip needs. So the tip stays, and only its descendants are candidates.
-    pub(super) fn block_reorg(&mut self) -> Result<(), ChainError> {
+    pub(super) fn stay_above_lost_tip(&mut self) -> Result<(), ChainError> {
         let hash = self.tip().hash;
         if self.block(&hash)?.is_none() {
             self.body_lost(&hash);

@@ -1,7 +1,7 @@
 //! The blocks that one step connects on top of the tip.
 //!
 //! Their coins have moved, but nothing else has changed, and nothing has left for the store. So they are easy to take back
-//! if a witness turns out to be bad. At the end of a synced chain, a window has one block.
+//! if a witness turns out to be bad. A node that is in sync has windows of one block.
 
 use std::sync::Arc;
 
@@ -22,6 +22,7 @@ pub(super) struct Window {
 /// A block that waits for the verdict on its witnesses.
 pub(super) struct PendingBlock {
     pub id: EntryId,
+    /// Of its transactions.
     pub ids: Arc<BlockIds>,
     pub connected: Connected,
     pub operations: usize,
@@ -48,11 +49,12 @@ impl Window {
         self.blocks.push(block);
     }
 
+    /// Other threads may begin to check them at once.
     pub fn add_witnesses(&mut self, index: &BlockIndex, unchecked: &Unchecked) {
         self.checks.add(index, unchecked);
     }
 
-    /// Fails with the first bad witness of the lowest block that has one.
+    /// Waits for all checks. Fails with the first bad witness of the lowest block that has one.
     pub fn verify_witnesses(&mut self) -> Result<(), BadWitness> {
         self.checks.finish()
     }

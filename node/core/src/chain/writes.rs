@@ -59,6 +59,7 @@ impl Writes {
         self.ids.push((hash, ids));
     }
 
+    /// The block's entry in the index has changed.
     pub fn touch(&mut self, id: EntryId) {
         self.index.insert(id);
     }

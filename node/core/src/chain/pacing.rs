@@ -1,4 +1,4 @@
-//! When the chain takes the steps of `activate`, and how many at a time.
+//! When the chain takes its steps (`activate.rs`), and how many at a time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,8 +11,8 @@ use crate::chain::error::StoreFault;
 use crate::chain::index::EntryId;
 use crate::chain::{Activation, Chain, ChainError, Rejection, TipChange};
 
-/// Coin operations after which [`Chain::activate`] pauses. When the body comes that a thousand stored blocks have waited
-/// for, this limits how much has to be stored at once.
+/// Coin operations after which [`Chain::activate`] pauses. A thousand blocks may have waited for one missing body, and
+/// this limits how much has to be stored at once.
 pub const ACTIVATION_BUDGET: usize = 200_000;
 
 impl Chain {
@@ -36,7 +36,7 @@ impl Chain {
         Ok(Activation { changes: self.active.changes_since(&self.index, old_tip), rejected: progress.rejected })
     }
 
-    /// Connects the blocks between the tip and its descendant `target`, as many as go together. Returns the number of coin
+    /// Connects the blocks between the tip and its descendant `target`, as many as one step takes. Returns the number of coin
     /// operations of the blocks that stay, and one more for a bad block.
     pub fn connect_toward(&mut self, target: EntryId, rejected: &mut Vec<Rejection>) -> Result<usize, ChainError> {
         let mut progress = Progress::default();
@@ -55,7 +55,7 @@ impl Chain {
                 self.forget_body(id);
                 progress.operations += 1;
             }
-            Err(StoreFault::Chain(ChainError::TooDeep { .. })) => return self.block_reorg(),
+            Err(StoreFault::Chain(ChainError::TooDeep { .. })) => return self.stay_above_lost_tip(),
             Err(StoreFault::Chain(error)) => return Err(error),
             Err(StoreFault::NoLongerValid(refusal)) => return Err(refusal.into()),
         }
@@ -70,7 +70,7 @@ impl Chain {
         self.is_held = is_held;
     }
 
-    /// Whether a better chain is stored than the active one: call [`Chain::activate`] when there is time.
+    /// Whether the chain has to move to a better branch: call [`Chain::activate`] when there is time.
     pub fn activation_pending(&self) -> bool {
         self.best_candidate().is_some()
     }
