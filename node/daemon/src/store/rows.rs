@@ -6,11 +6,12 @@
 //! The rows by transaction and by lock are in the same commit as the coins, so the history of an address always fits its
 //! coins.
 
+use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use tally_node_core::chain::store::BlockUndo;
-use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::{Coin, OutPoint, Transaction};
+use tally_primitives::hash::Txid;
+use tally_primitives::transaction::{Coin, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
 use super::buffer::{Buffer, Change, Log, Move};
@@ -31,13 +32,13 @@ struct MovedTransaction {
     is_connected: bool,
 }
 
-/// What one of these transactions pays to a lock and spends from it.
+/// What one of these transactions pays to a lock, or spends from it. These take half of the memory of a flush.
 struct Transfer {
     lock: LockTag,
     /// The index in [`Rows::transactions`].
     transaction: u32,
-    received: Amount,
-    spent: Amount,
+    is_spent: bool,
+    value: Amount,
 }
 
 /// A coin that enters the UTXO set or leaves it.
@@ -142,19 +143,15 @@ impl<'a> Rows<'a> {
     fn add_transfers(&mut self, key: &TagKey, next: &Transaction, spent: &[Coin]) {
         // No buffer has that many.
         let transaction = u32::try_from(self.transactions.len()).unwrap_or(u32::MAX);
-        let nothing = |lock: &LockHash| Transfer {
-            lock: key.tag(lock),
+        let transfer = |output: &Output, is_spent| Transfer {
+            lock: key.tag(&output.lock),
             transaction,
-            received: Amount::ZERO,
-            spent: Amount::ZERO,
+            is_spent,
+            value: output.value,
         };
 
-        for output in &next.outputs {
-            self.history.push(Transfer { received: output.value, ..nothing(&output.lock) });
-        }
-        for Coin { output, .. } in spent {
-            self.history.push(Transfer { spent: output.value, ..nothing(&output.lock) });
-        }
+        self.history.extend(next.outputs.iter().map(|output| transfer(output, false)));
+        self.history.extend(spent.iter().map(|coin| transfer(&coin.output, true)));
     }
 
     /// Sorts by txid, and keeps the last move of each.
@@ -170,22 +167,29 @@ impl<'a> Rows<'a> {
         self.by_txid = rows;
     }
 
-    /// Sorts by lock and place, and keeps the sums of the last transaction at each.
+    /// Sorts by lock and place, and keeps the sums of the last transaction at each: first what it pays, then what it spends.
     fn sort_history(&mut self) {
         let place = |row: &Transfer| self.transactions[row.transaction as usize].place;
         // The blocks are valid, so no sum is above the maximum supply.
         let add = |sum: Amount, value: Amount| sum.checked_add(value).unwrap_or(Amount::MAX_SUPPLY);
 
         self.history.sort_unstable_by(|a, b| {
-            a.lock.cmp(&b.lock).then_with(|| place(a).cmp(&place(b))).then(b.transaction.cmp(&a.transaction))
+            let within_lock = |row: &Transfer| (place(row), Reverse(row.transaction), row.is_spent);
+            a.lock.cmp(&b.lock).then_with(|| within_lock(a).cmp(&within_lock(b)))
         });
         self.history.dedup_by(|other, last| {
-            let is_same_row = other.lock == last.lock && place(other) == place(last);
-            if is_same_row && other.transaction == last.transaction {
-                last.received = add(last.received, other.received);
-                last.spent = add(last.spent, other.spent);
+            if other.lock != last.lock {
+                return false;
             }
-            is_same_row
+            if other.transaction != last.transaction {
+                return place(other) == place(last);
+            }
+
+            let is_same_sum = other.is_spent == last.is_spent;
+            if is_same_sum {
+                last.value = add(last.value, other.value);
+            }
+            is_same_sum
         });
     }
 
@@ -230,9 +234,15 @@ impl Writes for Rows<'_> {
         for (row, outpoint) in fetch_each(&self.unspent, |row| (row, *row.outpoint)) {
             engine.write(Table::Unspent, &records::unspent_key(row.lock, &outpoint), row.is_unspent.then_some(()))?;
         }
-        for (row, moved) in fetch_each(&self.history, |row| (row, self.transactions[row.transaction as usize])) {
-            let MovedTransaction { txid, place, fee, is_connected } = moved;
-            let content = HistoryRow { txid, received: row.received, spent: row.spent, fee };
+
+        let mut transfers =
+            fetch_each(&self.history, |row| (row, self.transactions[row.transaction as usize])).peekable();
+        while let Some((row, MovedTransaction { txid, place, fee, is_connected })) = transfers.next() {
+            let second = transfers.next_if(|(next, _)| next.lock == row.lock && next.transaction == row.transaction);
+            let received = if row.is_spent { Amount::ZERO } else { row.value };
+            let spent = if row.is_spent { row.value } else { second.map_or(Amount::ZERO, |(next, _)| next.value) };
+
+            let content = HistoryRow { txid, received, spent, fee };
             engine.write(Table::History, &records::history_key(row.lock, place), is_connected.then_some(content))?;
         }
         ControlFlow::Continue(())
