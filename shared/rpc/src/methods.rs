@@ -149,7 +149,7 @@ methods! {
         Operator "invalidateblock" [required("blockhash")] "Treats a block and its descendants as invalid. A rebuilt index does not remember this, nor does the store that replaces a verified snapshot. Refused if a block that would leave the chain is pruned."
         Operator "reconsiderblock" [required("blockhash")] "Undoes `invalidateblock` for a block, its ancestors and its descendants."
         Read "search" [required("text")] "Up to ten blocks, transactions, coins or addresses that fit a height, a whole or shortened id, `TXID:INDEX` or an address; error -5 if none does."
-        Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4."
+        Operator "verifychain" [optional("checklevel"), optional("nblocks")] "Checks the last `nblocks` blocks of the store again (default 6; 0 means all), at a level from 0 to 4. Levels 3 and 4 disconnect at most 1,000."
     }
     Mempool {
         Read "estimatesmartfee" [required("conf_target"), optional("estimate_mode")] "The fee rate with which a transaction should confirm within `conf_target` blocks. `larger` has the rates for larger transactions, if they need more."
@@ -164,7 +164,7 @@ methods! {
     RawTransactions {
         Wallet "checktransaction" [required("hexstring")] "Which rules a transaction obeys or breaks. Nothing is sent."
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
-        Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if there is none."
+        Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if a short search finds none."
         Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
         Read "gettransactionfate" [required("txid"), optional("n")] "Where a transaction is, who spent its largest outputs and output `n`, and its conflicts: `lost_to` and `won_against`, whose `outcome` is `replaced`, `cancelled` or `double_spent`."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."

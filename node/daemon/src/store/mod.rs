@@ -30,9 +30,11 @@ mod ownership;
 pub mod problem;
 pub mod prune;
 pub mod query;
+mod recent;
 pub mod records;
 mod recover;
 mod rows;
+pub mod scan;
 mod set_aside;
 pub mod shadow;
 pub mod snapshot;
@@ -42,7 +44,7 @@ mod tree;
 pub mod validate;
 mod writer;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -68,6 +70,7 @@ use failure::Failure;
 use filters::Filters;
 use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
 use index::{Engine, IndexStore, Range, Table, end_of};
+use recent::RecentBlocks;
 use records::{Content, Meta, TagKey};
 use writer::Progress;
 
@@ -80,9 +83,6 @@ pub use set_aside::SecondStore;
 pub use writer::{DELAY, StoreWriter};
 
 pub type Result<T, E = StoreError> = std::result::Result<T, E>;
-
-/// Number of recent blocks in memory: peers and the chain often ask for them again.
-const RECENT_BLOCKS: usize = 4;
 
 /// A handle to the store; all clones use the same store. Readers do not wait for writes.
 #[derive(Clone)]
@@ -98,7 +98,7 @@ struct Inner {
     undo: FlatFiles,
     /// Write-locked while the index changes, so that a reader of several records sees one state.
     meta: RwLock<Meta>,
-    recent: Mutex<VecDeque<(BlockHash, Arc<Block>)>>,
+    recent: Mutex<RecentBlocks>,
     /// Blocks and undo data that were found damaged. They count as missing, and are appended again when they come back.
     damaged: Mutex<BTreeSet<(Kind, BlockHash)>>,
     /// Damage that the driver has not repaired yet.
@@ -221,17 +221,6 @@ impl Inner {
         Meta { blocks_end: self.blocks.end(), undo_end: self.undo.end(), ..self.read_meta().clone() }
     }
 
-    fn remember(&self, hash: BlockHash, block: Arc<Block>) {
-        let mut recent = lock(&self.recent);
-        if recent.iter().any(|(known, _)| *known == hash) {
-            return;
-        }
-        if recent.len() == RECENT_BLOCKS {
-            recent.pop_front();
-        }
-        recent.push_back((hash, block));
-    }
-
     fn files(&self, kind: Kind) -> &FlatFiles {
         match kind {
             Kind::Block => &self.blocks,
@@ -284,11 +273,11 @@ impl Inner {
     }
 
     fn block(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        Ok(self.block_once(hash)?.inspect(|block| self.remember(*hash, Arc::clone(block))))
+        Ok(self.block_once(hash)?.inspect(|block| lock(&self.recent).add_block(*hash, block)))
     }
 
     fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        let known = lock(&self.recent).iter().find(|(known, _)| known == hash).map(|(_, block)| Arc::clone(block));
+        let known = lock(&self.recent).block(hash);
         if known.is_some() {
             return Ok(known);
         }

@@ -2,9 +2,11 @@
 //! already handed over. All reads through one [`View`] see the same state.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
-use tally_node_core::chain::store::{ChainStore, IndexRecord, StoreError};
+use tally_node_core::chain::store::{BlockUndo, ChainStore, IndexRecord, StoreError};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 
@@ -43,6 +45,20 @@ impl Store {
         Ok(block.and_then(|block| block.transactions.get(position).cloned()))
     }
 
+    /// Where the index has a transaction. This waits for no flush, so the answer may be missing or out of date.
+    pub fn indexed_place(&self, txid: &Txid) -> Result<Option<TransactionPlace>> {
+        self.inner.read(Table::Transactions, txid.as_bytes())
+    }
+
+    /// The undo data of a block that was just read. The next call for the same block does not decode it again.
+    pub fn recent_undo(&self, hash: &BlockHash) -> Result<Option<Arc<BlockUndo>>> {
+        let known = lock(&self.inner.recent).undo(hash);
+        if known.is_some() {
+            return Ok(known);
+        }
+        Ok(self.undo(hash)?.map(Arc::new).inspect(|undo| lock(&self.inner.recent).add_undo(hash, undo)))
+    }
+
     /// Stores everything so far, and then holds one state of the index for several reads.
     pub fn view(&self) -> View<'_> {
         // If the store has failed, the node is about to stop. Until then, the last state is good enough.
@@ -71,39 +87,6 @@ impl View<'_> {
 
     pub fn transaction(&self, txid: &Txid) -> Result<Option<TransactionPlace>> {
         self.inner.read(Table::Transactions, txid.as_bytes())
-    }
-
-    /// Finds blocks and confirmed transactions by the end of their ids, for the explorer's search. Reads at most
-    /// `rows_read` ids that end with these bytes, and returns at most `max` blocks and transactions for which
-    /// `is_wanted` is true.
-    pub fn ids_ending(
-        &self,
-        ending: &[u8],
-        rows_read: usize,
-        max: usize,
-        is_wanted: impl Fn(&str) -> bool,
-    ) -> Result<(Vec<BlockHash>, Vec<Txid>)> {
-        // Ids are displayed with their last byte first.
-        let prefix: Vec<u8> = ending.iter().rev().copied().collect();
-        let id = |table, key: &[u8]| <[u8; 32]>::try_from(key).map_err(|_| odd_key(table, key));
-        let (mut blocks, mut transactions) = (Vec::new(), Vec::new());
-        let mut left = rows_read;
-        let end = end_of(&prefix);
-        let range = Range::of_prefix(&prefix, &end);
-        self.inner.walk(Table::Headers, range, |key, _: IndexRecord| {
-            let hash = BlockHash::from_bytes(id(Table::Headers, key)?);
-            blocks.extend(is_wanted(&hash.to_string()).then_some(hash));
-            left = left.saturating_sub(1);
-            Ok(left > 0 && blocks.len() < max)
-        })?;
-        left = rows_read;
-        self.inner.walk(Table::Transactions, range, |key, _: TransactionPlace| {
-            let txid = Txid::from_bytes(id(Table::Transactions, key)?);
-            transactions.extend(is_wanted(&txid.to_string()).then_some(txid));
-            left = left.saturating_sub(1);
-            Ok(left > 0 && transactions.len() < max)
-        })?;
-        Ok((blocks, transactions))
     }
 
     pub fn coin(&self, outpoint: &OutPoint) -> Result<Option<Coin>> {
@@ -265,7 +248,7 @@ impl View<'_> {
     }
 }
 
-fn odd_key(table: Table, key: &[u8]) -> StoreError {
+pub(super) fn odd_key(table: Table, key: &[u8]) -> StoreError {
     damaged(&format!("key {} of the index's table {:?} is invalid", hex::encode(key), table.name()))
 }
 

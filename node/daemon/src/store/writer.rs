@@ -77,7 +77,7 @@ impl Store {
         let mut places = Vec::new();
         for (hash, block) in blocks {
             places.push(((Kind::Block, *hash), inner.blocks.append(hash, &encode::encode(block.as_ref()))?));
-            inner.remember(*hash, Arc::clone(block));
+            lock(&inner.recent).add_block(*hash, block);
         }
         Ok(places)
     }

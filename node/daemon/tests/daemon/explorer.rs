@@ -14,6 +14,7 @@ use super::http::exchange;
 
 mod coins;
 mod finding;
+mod limits;
 mod queue;
 
 const FEE: u64 = 5000;

@@ -191,10 +191,13 @@ impl Follower {
 
     fn update(&mut self, node: &Client, coins: &mut CoinSet, news: &News) -> Result<Option<Holdings>, ClientError> {
         self.transactions.retain(|txid, _| news.heights.contains_key(txid));
-        for txid in news.heights.keys() {
-            if !self.transactions.contains_key(txid) {
-                self.transactions.insert(*txid, node.transaction(txid)?);
-            }
+
+        // Block by block, so that the node decodes each only once.
+        let mut missing: Vec<&Txid> =
+            news.heights.keys().filter(|txid| !self.transactions.contains_key(txid)).collect();
+        missing.sort_by_key(|txid| news.heights.get(txid));
+        for txid in missing {
+            self.transactions.insert(*txid, node.transaction(txid)?);
         }
 
         let mempool = self.connect(coins, news);

@@ -13,7 +13,7 @@ use crate::ledger::{Entry, readable};
 use crate::payments::{SyncedState, Wallet};
 use crate::sources::{Nodes, known};
 
-/// A node reads a whole block for each transaction. Above this number of transactions, the wallet reports the delay.
+/// Each transaction takes a request. Above this number of transactions, the wallet reports the delay.
 const MANY: usize = 500;
 
 /// Reads the transactions of these payments, unless they are in the cache. Some stay unknown, because pruned nodes keep only the newest blocks.

@@ -75,7 +75,7 @@ fn marked_payments(source: &Source, queue: &MempoolQueue) -> Result<BTreeMap<Txi
     let is_marked = |transaction: &&Transaction| {
         source.owners.describe(transaction).is_some() || (is_rush_hour && transaction.memo != CROWD_MEMO)
     };
-    let marked = transactions.iter().filter(is_marked).take(MAX_ROWS);
+    let marked = transactions.iter().filter(is_marked);
     Ok(marked.map(|transaction| (transaction.txid(), summary(transaction, &source.owners))).collect())
 }
 
@@ -85,15 +85,21 @@ fn draw_queue(queue: &MempoolQueue, marked: &BTreeMap<Txid, String>) -> Vec<Stri
         row("", "", "notch/byte", ""),
     ];
 
+    let mut labels_left = MAX_ROWS;
     for (index, block) in queue.blocks.iter().enumerate() {
         let name = FIRST_BLOCKS.get(index).map_or_else(|| format!("{}th", index + 1), |name| (*name).to_owned());
         let mut labels = block.transactions.iter().filter_map(|listed| {
             let payment = marked.get(&listed.txid)?;
+            labels_left = labels_left.checked_sub(1)?;
             Some(format!("◆ {}  {payment}", short(&listed.txid)))
         });
 
         lines.push(row(&name, &signs_of(block, marked), &rates_of(block), &labels.next().unwrap_or_default()));
         lines.extend(labels.map(|label| row("", "", "", &label)));
+    }
+
+    if marked.len() > MAX_ROWS {
+        lines.push(format!("  Only the first {MAX_ROWS} of {} payments with ◆ are named.", marked.len()));
     }
 
     let drawn: u64 = queue.blocks.iter().map(|block| block.count).sum();

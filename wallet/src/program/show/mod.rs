@@ -184,7 +184,7 @@ fn search_for(kind: Kind, source: &Source, text: &str) -> Result<Found> {
         [only] => return Ok(only.clone()),
         [] if kind == Kind::Block => "is not a block. It fits",
         [] => "is not a transaction. It fits",
-        _ => "fits several things. Give more digits",
+        _ => "fits several things. Give more digits. It fits at least",
     };
 
     let list: Vec<String> = found.iter().map(Found::to_string).collect();
@@ -196,7 +196,7 @@ fn short(txid: &Txid) -> String {
     ShortId::TYPED.of(txid)
 }
 
-/// In a longer chain, the node may find an old transaction only by the end of its id.
+/// In a longer chain, the node finds an old transaction much faster by the end of its id.
 const LONG_CHAIN: Height = Height::new(5_000);
 
 /// A short id that the search also finds in a chain of this length.

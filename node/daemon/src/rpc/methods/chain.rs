@@ -147,9 +147,9 @@ pub(crate) async fn body(context: &Context, hash: BlockHash) -> Result<Option<Ar
 
 /// The undo data of a block, from the store or from the blocks that are not stored yet.
 pub(crate) async fn undo(context: &Context, hash: BlockHash) -> Result<Option<Arc<BlockUndo>>> {
-    let stored = context.read(move |store| store.undo(&hash)).await?.map_err(store_error)?;
-    if let Some(undo) = stored {
-        return Ok(Some(Arc::new(undo)));
+    let stored = context.read(move |store| store.recent_undo(&hash)).await?.map_err(store_error)?;
+    if stored.is_some() {
+        return Ok(stored);
     }
     context.ask(move |chain| chain.undo(&hash)).await?.map_err(chain_error)
 }

@@ -14,7 +14,9 @@ use tally_rpc::error::RpcError;
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use super::json_of;
-use super::spenders::{Search, Spender, coins_of, find_lost, read_some, removed, rival_of, stale_blocks};
+use super::spenders::{
+    Lost, Search, Spender, coins_of, find_lost, not_found_within, read_some, removed, rival_of, stale_blocks,
+};
 use super::transactions::{Located, find};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, store_error};
@@ -71,7 +73,7 @@ async fn find_loser(context: &Context, winner: &Transaction) -> Result<Option<Lo
     let conflicts =
         |other: &Transaction| other.inputs.iter().any(|input| coins.contains(&input.outpoint)) && other.txid() != txid;
 
-    for block in read_some(context, context.ask(stale_blocks).await?).await? {
+    for block in read_some(context, context.ask(stale_blocks).await?.highest).await? {
         if let Some(index) = block.transactions.iter().position(conflicts) {
             let transaction = block.transactions[index].clone();
             return Ok(Some(Located { transaction, block: Some((block.hash(), index)) }));
@@ -92,9 +94,13 @@ pub(crate) async fn locate(context: &Context, txid: Txid, block: Option<BlockHas
     let (located, rival) = match (find(context, txid, block).await?, block) {
         (Some(located), _) => (located, None),
         (None, Some(_)) => return Err(RpcError::not_found(format!("There is no transaction {txid} in that block."))),
-        (None, None) => find_lost(context, txid).await?.ok_or_else(|| {
-            RpcError::not_found(format!("There is no transaction {txid} in the mempool or in the active chain."))
-        })?,
+        (None, None) => match find_lost(context, txid).await? {
+            Lost::Found { located, rival } => (located, rival),
+            Lost::NotFound { limit } => {
+                let problem = format!("There is no transaction {txid} in the mempool or in the active chain.");
+                return Err(not_found_within(&problem, limit));
+            }
+        },
     };
     let block = located.block;
     let status = context.ask(move |chain| {

@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use tally_node_core::chain::Chain;
-use tally_node_core::chain::store::StoreError;
+use tally_node_core::chain::store::{ChainStore, StoreError};
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::transaction::{Coin, OutPoint, Transaction};
-use tally_primitives::units::Height;
+use tally_primitives::transaction::{Coin, Input, OutPoint, Transaction};
+use tally_primitives::units::{Amount, Height};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::chain::ChainTipStatus;
+use tally_rpc::error::RpcError;
 use tally_rpc::transaction::LostTransaction;
 
 use super::chain::body;
@@ -88,6 +89,18 @@ impl Search<'_> {
         Ok(stopped_at.map_or(Spender::Nobody, Spender::After))
     }
 
+    /// Looks among the lock's newest transactions. The winner of a recent double spend is there, however old the coin is.
+    fn recent_spender(&self, outpoint: &OutPoint, lock: &LockHash) -> Result<Option<Txid>, StoreError> {
+        let newest = self.store.view().history_before(lock, None, ROWS_READ)?;
+        for (place, row) in newest.into_iter().filter(|(_, row)| row.spent > Amount::ZERO).take(CANDIDATES) {
+            let inputs = self.store.transaction_at(place)?.map(|found| found.inputs).unwrap_or_default();
+            if inputs.iter().any(|input| input.outpoint == *outpoint) {
+                return Ok(Some(row.txid));
+            }
+        }
+        Ok(None)
+    }
+
     /// Spends the whole limit on one coin. `None` if no transaction in the store made it.
     pub(super) fn spender_of_coin(&mut self, coin: &OutPoint) -> Result<Option<Spender>, StoreError> {
         let Some(made) = self.store.view().transaction(&coin.txid)? else { return Ok(None) };
@@ -106,10 +119,13 @@ impl Search<'_> {
 
 pub(super) async fn getlosttransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
     let txid: Txid = arguments.required("txid")?;
-    let is_current = find(context, txid, None).await?.is_some();
-    let Some((located, replaced_by)) = (if is_current { None } else { find_lost(context, txid).await? }) else {
+    if find(context, txid, None).await?.is_some() {
+        return Ok(Value::Null);
+    }
+    let Lost::Found { located, rival: replaced_by } = find_lost(context, txid).await? else {
         return Ok(Value::Null);
     };
+
     let place = match located.block {
         Some((hash, _)) => Some(place_of(context, hash).await?),
         None => None,
@@ -124,42 +140,79 @@ pub(super) async fn getlosttransaction(context: &Context, arguments: &Arguments)
 
 /// Another transaction that spends a coin of this one: the winner of a double spend.
 pub(crate) async fn rival_of(context: &Context, transaction: &Transaction) -> Result<Option<Txid>> {
-    let (txid, inputs) = (transaction.txid(), transaction.inputs.iter().take(INPUTS_SEARCHED));
-    let wanted: Vec<_> = inputs.map(|input| (input.outpoint, input.witness.policy.hash())).collect();
+    let txid = transaction.txid();
     let coins: Vec<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
     let waiting = context.node.call(move |core, _| coins.iter().find_map(|coin| core.node.mempool().spender(coin)));
     if let Some(spender) = waiting.await? {
         return Ok(Some(spender).filter(|spender| *spender != txid));
     }
-    let confirmed = context.read(move |store| {
-        let mut search = Search::new(store);
-        for (outpoint, lock) in &wanted {
-            if let Some(made) = store.view().transaction(&outpoint.txid)?
-                && let Spender::Found(spender, _) = search.spender(outpoint, lock, made)?
-            {
-                return Ok(Some(spender).filter(|spender| *spender != txid));
-            }
+
+    let inputs = transaction.inputs.clone();
+    let confirmed = context.read(move |store| confirmed_spender(store, &inputs));
+    Ok(confirmed.await?.map_err(store_error)?.filter(|spender| *spender != txid))
+}
+
+/// A transaction of the active chain that spends the coin of one of these inputs.
+fn confirmed_spender(store: &Store, inputs: &[Input]) -> Result<Option<Txid>, StoreError> {
+    let outpoints: Vec<OutPoint> = inputs.iter().map(|input| input.outpoint).collect();
+    let gone = inputs.iter().zip(store.coins_at(&outpoints)?).filter(|(_, coin)| coin.is_none());
+
+    let mut search = Search::new(store);
+    let mut unfinished = None;
+    for (input, _) in gone.take(INPUTS_SEARCHED) {
+        let Some(made) = store.view().transaction(&input.outpoint.txid)? else { continue };
+        match search.spender(&input.outpoint, &input.witness.policy.hash(), made)? {
+            Spender::Found(spender, _) => return Ok(Some(spender)),
+            Spender::After(_) => unfinished = Some(input),
+            Spender::Nobody => {}
         }
-        Ok(None)
-    });
-    confirmed.await?.map_err(store_error)
+    }
+
+    // Only for one input, which keeps the search short.
+    unfinished.map_or(Ok(None), |input| search.recent_spender(&input.outpoint, &input.witness.policy.hash()))
+}
+
+pub(super) enum Lost {
+    Found {
+        located: Located,
+        rival: Option<Txid>,
+    },
+    /// With a sentence about the limit at which the search has ended, if any.
+    NotFound {
+        limit: Option<String>,
+    },
 }
 
 /// Finds a transaction that is neither in the mempool nor in the active chain, with its rival. It is in a stale block,
 /// or it was replaced: the node remembers for a while what has left its mempool.
-pub(crate) async fn find_lost(context: &Context, txid: Txid) -> Result<Option<(Located, Option<Txid>)>> {
-    for hash in context.ask(stale_blocks).await? {
+pub(super) async fn find_lost(context: &Context, txid: Txid) -> Result<Lost> {
+    let stale = context.ask(stale_blocks).await?;
+    for &hash in &stale.highest {
         let Some(block) = body(context, hash).await? else { continue };
         if let Some(position) = block.transactions.iter().position(|transaction| transaction.txid() == txid) {
             let transaction = block.transactions[position].clone();
             let rival = rival_of(context, &transaction).await?;
-            return Ok(Some((Located { transaction, block: Some((hash, position)) }, rival)));
+            return Ok(Lost::Found { located: Located { transaction, block: Some((hash, position)) }, rival });
         }
     }
+
     let removed = removed(context).await?.into_iter().find(|transaction| transaction.txid() == txid);
-    let Some(transaction) = removed else { return Ok(None) };
+    let Some(transaction) = removed else {
+        return Ok(Lost::NotFound { limit: stale.limit_after(stale.highest.len()) });
+    };
+
     let rival = rival_of(context, &transaction).await?;
-    Ok(rival.map(|rival| (Located { transaction: Transaction::clone(&transaction), block: None }, Some(rival))))
+    if rival.is_none() {
+        let limit =
+            "The mempool has refused or dropped it, and a short search has found no transaction that replaced it.";
+        return Ok(Lost::NotFound { limit: Some(limit.to_owned()) });
+    }
+    Ok(Lost::Found { located: Located { transaction: Transaction::clone(&transaction), block: None }, rival })
+}
+
+/// The error of a search that has found nothing, and may have ended at a limit.
+pub(super) fn not_found_within(problem: &str, limit: Option<String>) -> RpcError {
+    RpcError::not_found(limit.map_or_else(|| problem.to_owned(), |limit| format!("{problem} {limit}")))
 }
 
 /// The transactions that have recently left the mempool.
@@ -184,15 +237,32 @@ pub(super) async fn read_some(context: &Context, hashes: Vec<BlockHash>) -> Resu
     Ok(blocks)
 }
 
-pub(super) fn stale_blocks(chain: &Chain) -> Vec<BlockHash> {
-    let (index, mut tips) = (chain.index(), chain.tips());
+pub(super) struct StaleBlocks {
+    /// At most [`STALE_BLOCKS`].
+    pub highest: Vec<BlockHash>,
+    has_more: bool,
+}
+
+impl StaleBlocks {
+    /// What a search has to say that has read only this many.
+    pub fn limit_after(&self, read: usize) -> Option<String> {
+        let is_partial = self.has_more || read < self.highest.len();
+        is_partial.then(|| format!("Outside the active chain, the node has searched only {read} of its blocks."))
+    }
+}
+
+pub(super) fn stale_blocks(chain: &Chain) -> StaleBlocks {
+    let index = chain.index();
+    let mut tips = chain.tips();
     tips.retain(|tip| {
         matches!(tip.status, ChainTipStatus::ValidFork | ChainTipStatus::ValidHeaders) || tip.connectedlen > 0
     });
     tips.sort_by_key(|tip| Reverse(tip.height));
+
     let branches =
         tips.iter().filter_map(|tip| Some(index.ancestry(index.find(&tip.hash)?).take(tip.branchlen as usize)));
-    branches.flatten().take(STALE_BLOCKS).map(|id| index.get(id).hash).collect()
+    let mut hashes = branches.flatten().map(|id| index.get(id).hash);
+    StaleBlocks { highest: hashes.by_ref().take(STALE_BLOCKS).collect(), has_more: hashes.next().is_some() }
 }
 
 /// [`spent_coins`] for a transaction that may be lost. Its coins may be gone, but its parents still have them as outputs.

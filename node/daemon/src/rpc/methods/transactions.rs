@@ -68,8 +68,10 @@ pub(crate) struct Located {
 /// Finds a transaction in this block, or without a block in the mempool and the active chain.
 pub(crate) async fn find(context: &Context, txid: Txid, block: Option<BlockHash>) -> Result<Option<Located>> {
     if let Some(hash) = block {
-        return in_block(context, txid, hash).await;
+        let place = context.read(move |store| store.indexed_place(&txid)).await?.map_err(store_error)?;
+        return in_block(context, txid, hash, place.map(|place| place.position)).await;
     }
+
     let waiting = context.node.call(move |core, _| {
         let entry = core.node.mempool().get(&txid);
         entry.map(|entry| Arc::clone(&entry.transaction))
@@ -78,23 +80,30 @@ pub(crate) async fn find(context: &Context, txid: Txid, block: Option<BlockHash>
         let transaction = Transaction::clone(&transaction);
         return Ok(Some(Located { transaction, block: None }));
     }
-    let hash = context.read(move |store| {
+
+    let confirmed = context.read(move |store| {
         let view = store.view();
-        view.transaction(&txid)?.map_or(Ok(None), |place| view.active(place.height))
+        let Some(place) = view.transaction(&txid)? else { return Ok(None) };
+        Ok(view.active(place.height)?.map(|hash| (hash, place.position)))
     });
-    match hash.await?.map_err(store_error)? {
-        Some(hash) => in_block(context, txid, hash).await,
+    match confirmed.await?.map_err(store_error)? {
+        Some((hash, position)) => in_block(context, txid, hash, Some(position)).await,
         None => Ok(None),
     }
 }
 
-async fn in_block(context: &Context, txid: Txid, hash: BlockHash) -> Result<Option<Located>> {
+/// `indexed` is the transaction's position in its active block. A stale block may have it elsewhere.
+async fn in_block(context: &Context, txid: Txid, hash: BlockHash, indexed: Option<u32>) -> Result<Option<Located>> {
     let Some(block) = body(context, hash).await? else {
         let height = context.ask(move |chain| chain.height_of(&hash)).await?;
         return Err(height.map_or_else(|| unknown_block(hash), |height| no_body(context, &hash, height)));
     };
-    let found = block.transactions.iter().enumerate().find(|(_, transaction)| transaction.txid() == txid);
-    Ok(found.map(|(position, transaction)| Located { transaction: transaction.clone(), block: Some((hash, position)) }))
+
+    let mut positions = indexed.map(|position| position as usize).into_iter().chain(0..block.transactions.len());
+    Ok(positions.find_map(|position| {
+        let transaction = block.transactions.get(position).filter(|transaction| transaction.txid() == txid)?;
+        Some(Located { transaction: transaction.clone(), block: Some((hash, position)) })
+    }))
 }
 
 pub(super) async fn place_of(context: &Context, hash: BlockHash) -> Result<TransactionPlace> {

@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use tally_node_core::testing::{self, allocations, branch_on, lock_of, outputs_of, pay_on, rich_key};
 use tally_primitives::hash::LockHash;
@@ -82,4 +83,17 @@ fn assert_rows(disk: &DiskChain, lock: &LockHash) {
     assert_eq!(view.history(lock, Height::GENESIS..=disk.chain.tip().height, 1000).unwrap().0.len(), rows);
     drop(view);
     disk.store.check_index().unwrap();
+}
+
+#[test]
+fn undo_data_is_decoded_once_for_many_lookups() {
+    let directory = TempDir::new().unwrap();
+    let mut disk = DiskChain::open(directory.path());
+    let coin = allocations(&testing::params())[0];
+    let block = disk.next().with(pay_on(&testing::params(), &coin, 700)).build();
+    disk.offer(&block);
+
+    let read = || disk.store.recent_undo(&block.hash()).unwrap().unwrap();
+    assert_eq!(read().spent[0][0].output, coin.1);
+    assert!(Arc::ptr_eq(&read(), &read()));
 }

@@ -52,7 +52,12 @@ pub(super) struct AddressPage {
     paging: Paging,
     /// Newest first.
     coins: Vec<CoinRow>,
+    /// The newest of `waiting_count`.
     waiting: Vec<HistoryRow>,
+    waiting_count: usize,
+    /// The node has no history below this block.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    history_from: Option<Height>,
     /// Newest first.
     history: Vec<HistoryRow>,
     newest: bool,
@@ -106,7 +111,7 @@ pub(super) async fn read(app: &App, text: &str, asked: &Asked) -> Result<Address
     let name = owners.of(&page.lock).cloned();
     let is_first_page = asked.before.is_none() && asked.page.is_none();
     let wallet = if is_first_page { person::read(app, &page.address, owners).await? } else { None };
-    Ok(AddressPage { name, wallet, ..page })
+    Ok(AddressPage { name, wallet, history_from: app.context.store.history_from(), ..page })
 }
 
 /// The coins up to the end of a page, and one that shows whether the list goes on.
@@ -175,7 +180,9 @@ impl Reading<'_> {
             all_coins: holdings.is_whole_count,
             paging,
             coins: paging.rows(&holdings.newest).map(coin_row).collect(),
-            waiting: pending.rows,
+            waiting_count: pending.rows.len(),
+            waiting: pending.rows.into_iter().take(MAX_WAITING).collect(),
+            history_from: None,
             history: history.collect::<Result<_, StoreError>>()?,
             newest: before.is_none(),
             next,
@@ -228,7 +235,6 @@ impl Reading<'_> {
             });
         }
         pending.rows.sort_unstable_by_key(|row| (std::cmp::Reverse(row.time), row.txid));
-        pending.rows.truncate(MAX_WAITING);
         Ok(pending)
     }
 }
@@ -279,11 +285,13 @@ impl Page for AddressPage {
             }
             @if self.newest && !self.waiting.is_empty() {
                 h2 { "Unconfirmed" }
+                @if self.waiting_count > self.waiting.len() { p.faint { "The newest " (self.waiting.len()) " of " (parts::count(self.waiting_count, "transaction")) "." } }
                 (table(&self.waiting))
             }
             h2 { "History" }
-            @if self.history.is_empty() { p { "The active chain has no payment to this address." } }
-            @else { (table(&self.history)) }
+            @if let Some(first) = self.history_from { p.faint { "This node knows the history only from block " (first) "." } }
+            @else if self.history.is_empty() { p { "The active chain has no payment to this address." } }
+            @if !self.history.is_empty() { (table(&self.history)) }
             nav.paging aria-label="Pages of the history" {
                 @if !self.newest { a href={ "/address/" (self.address) } { "Newest" } }
                 @if let Some(next) = &self.next { a href={ "/address/" (self.address) "?before=" (next) } { "Older" } }

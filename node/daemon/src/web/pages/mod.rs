@@ -189,7 +189,9 @@ async fn read_search(app: &App, asked: &str) -> Result<SearchPage> {
         [Found::Address(address)] => (ItemKind::Address, format!("/address/{address}")),
         several => {
             let list = several.iter().map(Found::to_string).collect::<Vec<_>>().join(", ");
-            return Err(Failure::unknown(format!("“{asked}” fits several things. Give more digits: {list}.")));
+            return Err(Failure::unknown(format!(
+                "“{asked}” fits several things, at least these: {list}. Give more digits."
+            )));
         }
     };
     Ok(SearchPage { kind, path })

@@ -401,9 +401,6 @@ impl Page for ForksPage {
     }
 }
 
-/// Maximum number of peers in the list. With default settings a node has fewer.
-const MAX_PEERS: usize = 500;
-
 #[derive(Serialize)]
 pub(super) struct PeersPage {
     peers: Vec<PeerRow>,
@@ -419,7 +416,7 @@ struct PeerRow {
 
 pub(super) async fn read_peers(app: &App) -> Result<PeersPage> {
     let peers = app.context.node.call(|core, now| {
-        let ready = core.node.peers(now).filter(|peer| peer.ready).take(MAX_PEERS);
+        let ready = core.node.peers(now).filter(|peer| peer.ready);
         let height = |peer: &PeerInfo| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
         ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
     });

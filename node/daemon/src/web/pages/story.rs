@@ -143,7 +143,7 @@ impl Story<'_> {
                 spent("spent in the mempool".to_owned(), parts::transaction_path(spent_by, None))
             }
             Some(SpendStatus::SpentSomewhere) => {
-                spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.fate.transaction.txid()))
+                spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.fate.txid))
             }
             _ => {
                 let text = match unspent {

@@ -35,3 +35,14 @@ fn the_queue_marks_the_payments_of_people() {
 This node puts only 2500 bytes of payments into a block.";
     assert_eq!(drawing, signs::shown(expected));
 }
+
+#[test]
+fn payments_without_a_label_keep_their_mark() {
+    let marked = (1..=24).map(|rate| (Txid::from_bytes([rate; 32]), "bob -> alice 2".to_owned())).collect();
+    let blocks = vec![block((5..=24).rev()), block((1..=4).rev())];
+
+    let drawing = draw_queue(&MempoolQueue::new(24, None, blocks), &marked).join("\n");
+
+    assert_eq!(drawing.matches("bob -> alice").count(), 20);
+    assert!(drawing.contains(&*signs::shown("◆◆◆◆")) && drawing.contains("first 20 of 24"), "{drawing}");
+}
