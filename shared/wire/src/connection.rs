@@ -180,6 +180,10 @@ impl PeerConnection {
             Some(Secured { sealer, opener, peer }) => (Some(peer), Some(sealer), Some(opener)),
             None => (None, None, None),
         };
+        if opener.is_some() {
+            self.decoder.set_authenticated();
+        }
+
         self.state = State::Open(opener);
         let early = mem::take(&mut self.early);
         self.push(&early);

@@ -40,6 +40,8 @@ pub struct Decoder {
     bulk: Option<Box<Decoder>>,
     /// Whether this is the decoder of such a stream. A piece has no pieces in it.
     is_bulk: bool,
+    /// Whether encryption has already shown that no byte was changed on the way.
+    is_authenticated: bool,
 }
 
 /// A frame's announced length and kind, after they passed their limits.
@@ -53,7 +55,23 @@ impl Decoder {
     /// A decoder for a new connection on the network with this magic.
     pub fn new(magic: u32) -> Decoder {
         let max_payload = MAX_HANDSHAKE_PAYLOAD_BYTES;
-        Decoder { magic, buffer: Vec::new(), start: 0, skip: 0, max_payload, failed: None, bulk: None, is_bulk: false }
+        Decoder {
+            magic,
+            buffer: Vec::new(),
+            start: 0,
+            skip: 0,
+            max_payload,
+            failed: None,
+            bulk: None,
+            is_bulk: false,
+            is_authenticated: false,
+        }
+    }
+
+    /// From here on the checksums of blocks are not compared. Encryption protects them, and hashing them slows a sync.
+    #[cfg(feature = "noise")]
+    pub(crate) fn set_authenticated(&mut self) {
+        self.is_authenticated = true;
     }
 
     /// Adds bytes as they came from the peer. After a fatal error it ignores them.
@@ -73,7 +91,7 @@ impl Decoder {
     /// Adds bytes of the second stream. Read that stream only when [`Decoder::is_handshake_done`].
     pub fn push_bulk(&mut self, bytes: &[u8]) {
         if self.failed.is_none() {
-            second_stream(&mut self.bulk, self.magic).push(bytes);
+            second_stream(&mut self.bulk, self.magic, self.is_authenticated).push(bytes);
         }
     }
 
@@ -130,17 +148,20 @@ impl Decoder {
             };
             self.start = end;
             match kind {
-                Some(kind) => return Decoder::decode_frame(kind, frame).map(Some),
-                None => second_stream(&mut self.bulk, self.magic).push(&frame[HEADER_BYTES + KIND_BYTES..]),
+                Some(kind) => return self.decode_frame(kind, frame).map(Some),
+                None => second_stream(&mut self.bulk, self.magic, self.is_authenticated)
+                    .push(&frame[HEADER_BYTES + KIND_BYTES..]),
             }
         }
     }
 
-    fn decode_frame(kind: MessageKind, frame: &[u8]) -> Result<Message, FrameError> {
+    fn decode_frame(&self, kind: MessageKind, frame: &[u8]) -> Result<Message, FrameError> {
         let payload = &frame[HEADER_BYTES..];
-        if frame[8..HEADER_BYTES] != checksum(payload) {
+        let skips_checksum = self.is_authenticated && kind == MessageKind::Block;
+        if !skips_checksum && frame[8..HEADER_BYTES] != checksum(payload) {
             return Err(FrameError::WrongChecksum { kind });
         }
+
         let message = encode::decode::<Message>(payload, kind.max_payload())
             .map_err(|source| FrameError::Malformed { kind, source })?;
         if let Some((items, max)) = message.excess_items() {
@@ -203,9 +224,9 @@ impl Decoder {
     }
 }
 
-fn second_stream(bulk: &mut Option<Box<Decoder>>, magic: u32) -> &mut Decoder {
+fn second_stream(bulk: &mut Option<Box<Decoder>>, magic: u32, is_authenticated: bool) -> &mut Decoder {
     bulk.get_or_insert_with(|| {
-        Box::new(Decoder { max_payload: MAX_PAYLOAD_BYTES, is_bulk: true, ..Decoder::new(magic) })
+        Box::new(Decoder { max_payload: MAX_PAYLOAD_BYTES, is_bulk: true, is_authenticated, ..Decoder::new(magic) })
     })
 }
 

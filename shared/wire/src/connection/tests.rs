@@ -3,6 +3,7 @@
 use tally_primitives::params::Params;
 
 use super::{ConnectionError, Encoder, Event, MAX_FIRST_BYTES, PeerConnection};
+use crate::frame::{self, FrameError, encode_piece};
 use crate::identity::{NodeId, NodeKey};
 use crate::message::Message;
 use crate::noise::{NoiseError, OpenError, PREAMBLE};
@@ -58,6 +59,37 @@ fn messages_of_any_length_arrive() {
         }
         assert_hears(&mut theirs, message);
     }
+}
+
+#[test]
+fn only_encrypted_blocks_need_no_checksum() {
+    let block = Message::Block(Params::mainnet().genesis().into());
+    let damaged = |message| {
+        let mut frame = frame::encode(MAGIC, message);
+        frame[8] ^= 1;
+        frame
+    };
+    let is_refused =
+        |end: &mut PeerConnection| matches!(end.poll(), Err(ConnectionError::Frame(FrameError::WrongChecksum { .. })));
+    let greeting = frame::encode(MAGIC, &Message::VersionAck);
+
+    let (mut plain, _) = PeerConnection::opened(MAGIC);
+    plain.push(&[greeting.clone(), damaged(&block)].concat());
+    assert_hears(&mut plain, &Message::VersionAck);
+    assert!(is_refused(&mut plain));
+
+    let mut ours = PeerConnection::call(&key(), MAGIC, None).unwrap();
+    let mut theirs = PeerConnection::answer(&key(), MAGIC, false).unwrap();
+    let ((_, mut encoder), _) = connect(&mut ours, &mut theirs);
+    for frame in
+        [greeting, damaged(&block), encode_piece(MAGIC, &damaged(&block)), damaged(&Message::Ping { nonce: 7 })]
+    {
+        encoder.seal(&frame).for_each(|bytes| theirs.push(&bytes));
+    }
+    for expected in [&Message::VersionAck, &block, &block] {
+        assert_hears(&mut theirs, expected);
+    }
+    assert!(is_refused(&mut theirs));
 }
 
 #[test]
