@@ -55,6 +55,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 pub fn append<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
     struct Appender<'a>(&'a mut Vec<u8>);
     impl bincode::enc::write::Writer for Appender<'_> {
+        #[inline]
         fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
             self.0.extend_from_slice(bytes);
             Ok(())
@@ -67,6 +68,7 @@ pub fn append<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
 pub fn encoded_size<T: Serialize + ?Sized>(value: &T) -> usize {
     struct Counter(usize);
     impl bincode::enc::write::Writer for Counter {
+        #[inline]
         fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
             self.0 += bytes.len();
             Ok(())
