@@ -14,9 +14,10 @@
 //! | [`avx2`] | operations on vectors of words, for this crate and for the miner's kernel |
 //! | [`chacha`] | the sum of many ChaCha20 keystreams |
 //! | [`modular`] | products modulo the prime of secp256k1 |
+//! | `single` | hashes one message |
 //! | `many` | hands messages to lanes until all are hashed |
 //!
-//! Where the processor has instructions for SHA-256 or no AVX2, the sha2 crate hashes one message after the other. Sixteen
+//! Where the processor has instructions for SHA-256 or no AVX2, one message is hashed after the other. Sixteen
 //! lanes with AVX-512 would hash faster still, but processors without those instructions then lower their clock for all
 //! other work too: a node gained less than with eight.
 
@@ -28,9 +29,11 @@ pub mod chacha;
 mod many;
 #[cfg(target_arch = "x86_64")]
 pub mod modular;
+mod single;
 
 use sha2::block_api::compress256;
-use sha2::{Digest, Sha256};
+
+use crate::single::Engine;
 
 /// SHA-256's initial state.
 pub const INITIAL: [u32; 8] =
@@ -77,7 +80,7 @@ const MIN_TOGETHER: usize = 4;
 #[derive(Clone, Debug)]
 #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "only vectors need the state"))]
 pub struct Prefix {
-    engine: Sha256,
+    engine: Engine,
     state: [u32; 8],
     bytes: u64,
 }
@@ -85,8 +88,10 @@ pub struct Prefix {
 impl Prefix {
     /// These blocks. Without any, the hashes are plain SHA-256.
     pub fn new(blocks: &[[u8; 64]]) -> Prefix {
-        let (mut engine, mut state) = (Sha256::new(), INITIAL);
+        let mut engine = Engine::new();
         engine.update(blocks.as_flattened());
+
+        let mut state = INITIAL;
         compress256(&mut state, blocks);
         Prefix { engine, state, bytes: blocks.as_flattened().len() as u64 }
     }
@@ -97,7 +102,7 @@ impl Prefix {
         for part in parts {
             engine.update(part);
         }
-        engine.finalize().into()
+        engine.finish()
     }
 
     /// SHA-256 of the prefix and each message.

@@ -101,7 +101,10 @@ hash_types! {
 
 /// SHA-256 of `data`.
 pub fn sha256(data: &[u8]) -> [u8; 32] {
-    Sha256::digest(data).into()
+    // A `Prefix` may have faster code, but takes a moment to set up.
+    const LONG_BYTES: usize = 1024;
+
+    if data.len() < LONG_BYTES { Sha256::digest(data).into() } else { Prefix::new(&[]).digest(&[data]) }
 }
 
 /// SHA-256 of the SHA-256 of `data`, Bitcoin's hash.
