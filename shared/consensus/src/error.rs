@@ -17,7 +17,7 @@ use tally_primitives::units::{Amount, Height};
 ///    `tests/catalogue.rs` says what is still missing.
 /// 2. Call the function in `node/core/src/validator.rs`, and for the node in one of `check_header`, `check_block_with`,
 ///    `check_transaction_at`, `check_amounts` and `check_witness`. Two functions of the node call single rules too:
-///    `Chain::check_proposal` those about headers, and `Chain::connect_block` IN-01 and BLK-06.
+///    `Chain::check_proposal` those about headers, and `connect_block` IN-01 and BLK-06.
 /// 3. If a block that breaks the rule now may be valid later, add the error to [`RuleError::is_permanent`]. For a
 ///    transaction, add it to the conversion into `MempoolError::NotFinal`. Otherwise the node punishes honest peers.
 /// 4. Make `BlockTemplate::build` obey the rule. Otherwise miners make blocks that every node refuses.

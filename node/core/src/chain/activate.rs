@@ -11,9 +11,8 @@ use tally_consensus::error::RuleError;
 use crate::chain::connect::{coin_operations, connect_block, disconnect_block};
 use crate::chain::error::{ConnectError, StoreFault};
 use crate::chain::index::EntryId;
-use crate::chain::load::LoadedBlock;
 use crate::chain::store::BlockStatus;
-use crate::chain::window::{PendingBlock, Window};
+use crate::chain::window::{LoadedBlock, PendingBlock, Window};
 use crate::chain::witnesses::Ahead;
 use crate::chain::{Chain, ChainError, Rejection};
 
@@ -60,16 +59,16 @@ impl Chain {
         // those that the operator assumes valid. A bad witness undoes its block and all above it. If a higher block has
         // failed to connect, this error replaces that one.
         if let Err(bad) = window.verify_witnesses() {
-            for block in window.remove_from(bad.block) {
-                self.coins.revert(&block.connected.changes);
+            for PendingBlock { loaded, undo } in window.remove_from(bad.block) {
+                self.coins.apply(&disconnect_block(&loaded.block, &loaded.ids, &undo, loaded.height));
             }
             outcome = Err(ConnectError::Invalid { id: bad.block, error: bad.error });
         }
 
         // Commit the blocks that obey every rule: each becomes the tip, also if a bad one follows.
-        for block in window.into_blocks() {
-            progress.operations += block.operations;
-            self.make_tip(block);
+        for pending in window.into_blocks() {
+            progress.operations += coin_operations(&pending.loaded.block);
+            self.make_tip(pending);
         }
 
         // Reject the bad block, and with it all its descendants. The step itself fails only if the store does.
@@ -119,24 +118,24 @@ impl Chain {
         };
 
         self.coins.apply(&connected.changes);
-        window.push(PendingBlock { id, ids: loaded.ids, connected, operations: coin_operations(&loaded.block) });
+        window.push(PendingBlock { loaded, undo: connected.undo });
         Ok(())
     }
 
     /// Commits a block: it is the new tip, and what has to be stored of it leaves with the next change set.
-    fn make_tip(&mut self, block: PendingBlock) {
-        let PendingBlock { id, ids, connected, .. } = block;
+    fn make_tip(&mut self, PendingBlock { loaded, undo }: PendingBlock) {
+        let id = loaded.id;
         let hash = self.index.get(id).hash;
         if self.index.get(id).status < BlockStatus::Connected {
             self.index.set_connected(id);
             self.writes.touch(id);
-            self.writes.add_undo(hash, connected.undo);
+            self.writes.add_undo(hash, undo);
         }
 
         self.active.push(&self.index, id);
         self.catching_up.note_block(&self.index, id);
         self.writes.connected(hash);
-        self.writes.add_ids(hash, ids);
+        self.writes.add_ids(hash, loaded.ids);
     }
 
     /// The mark is forever, so the store must first show that its coins are sound.

@@ -11,18 +11,10 @@ use tally_primitives::units::Height;
 
 use crate::chain::connect::{Below, coin_operations};
 use crate::chain::error::{ConnectError, StoreFault};
-use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
 use crate::chain::store::{BlockUndo, MAX_COIN_OPERATIONS, StoreError};
-use crate::chain::window::Window;
+use crate::chain::window::{LoadedBlock, Window};
 use crate::chain::{Chain, ChainError};
-
-pub(super) struct LoadedBlock {
-    pub id: EntryId,
-    pub height: Height,
-    pub block: Arc<Block>,
-    pub ids: Arc<BlockIds>,
-}
 
 impl Chain {
     /// The block above those of the window, on the way to `target`. `None` if the window ends here.

@@ -14,9 +14,9 @@ use crate::chain::Chain;
 use crate::chain::connect::{Below, check_witnesses_at, connect_block};
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
-use crate::chain::load::LoadedBlock;
 use crate::chain::signatures::Verifier;
 use crate::chain::store::BlockUndo;
+use crate::chain::window::LoadedBlock;
 use crate::chain::witnesses::{Ahead, Unchecked};
 
 impl Chain {

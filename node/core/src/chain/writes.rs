@@ -15,6 +15,8 @@ use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats, MAX_COIN_
 const MAX_BODY_BYTES: usize = 8 << 20;
 /// The same for index records.
 const MAX_INDEX_RECORDS: usize = 4_000;
+/// The same for coins. Another large block would not fit, and this change set would only wait in memory beside it.
+const ENOUGH_COIN_OPERATIONS: usize = MAX_COIN_OPERATIONS * 2 / 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Writes {
@@ -110,7 +112,7 @@ impl Writes {
     pub fn is_full(&self, coin_operations: usize) -> bool {
         self.body_bytes >= MAX_BODY_BYTES
             || self.index.len() >= MAX_INDEX_RECORDS
-            || coin_operations >= MAX_COIN_OPERATIONS
+            || coin_operations >= ENOUGH_COIN_OPERATIONS
     }
 
     pub fn tip_moved(&self) -> bool {

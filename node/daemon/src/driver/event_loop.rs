@@ -23,6 +23,9 @@ use crate::store::failure::Failure;
 /// The loop reads the wall clock at least this often, because somebody may set it.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
+/// More large blocks would not fit into one change set, and calls wait while they are connected.
+const BLOCKS_TOGETHER: usize = 3;
+
 /// Fields are dropped in this order: the connections close, the store finishes writing, and only then do waiting calls
 /// and subscribers learn of the end.
 pub(super) struct EventLoop {
@@ -68,10 +71,27 @@ impl EventLoop {
             // Inputs and the node's own work (such as connecting a large block) take turns, so that neither has to wait
             // long.
             if !is_tick && self.time_to_tick().is_zero() {
+                self.receive_more_blocks()?;
                 self.core.node.tick(clock::now());
                 self.pump()?;
             }
         }
+    }
+
+    /// In a sync, takes the next messages that are here already, which are mostly blocks. The node then connects them
+    /// together, which makes its batches of signatures larger, and each signature cheaper.
+    fn receive_more_blocks(&mut self) -> Result<(), Failure> {
+        for _ in 1..BLOCKS_TOGETHER {
+            let chain = self.core.node.chain();
+            if !(chain.is_syncing() && chain.activation_pending()) {
+                break;
+            }
+
+            let Some(event) = self.inputs.waiting_peer_event() else { break };
+            self.core.connections.handle_event(&mut self.core.node, event);
+            self.pump()?;
+        }
+        Ok(())
     }
 
     /// How long the loop may wait for an input before the node has work of its own.

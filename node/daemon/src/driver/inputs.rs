@@ -51,6 +51,10 @@ impl Inputs {
         (Self { calls, peer_events, is_stopping }, call_sender)
     }
 
+    pub fn waiting_peer_event(&mut self) -> Option<PeerEvent> {
+        self.peer_events.try_recv().ok()
+    }
+
     /// Waits for the next input, at most for `time_to_tick`.
     pub async fn next(&mut self, time_to_tick: Duration, store_failure: impl Future<Output = Failure>) -> Input {
         // Busy peers must not delay the stop.
