@@ -19,6 +19,7 @@
 //! |---|---|
 //! | `tip` | the last block of a chain, and how it moves |
 //! | [`ids`] | the ids of a block's transactions |
+//! | [`filters`] | the record of a compact filter, for light wallets |
 //! | [`store`] | what the chain reads from a store, and what it hands out |
 //! | [`coins`] | the UTXO set |
 //! | [`index`] | the tree of all headers |
@@ -31,7 +32,7 @@
 //! | [`signatures`] | when signatures are verified in batches |
 //! | `witnesses` | which witnesses are checked, and on which threads |
 //! | `window` | the blocks that one step connects |
-//! | [`filters`] | compact filters for light wallets |
+//! | `filter_reader` | the filters that a wallet asks for |
 //!
 //! These add methods to [`Chain`], which combine the parts.
 //!
@@ -60,6 +61,7 @@ pub mod coins;
 mod connect;
 pub mod deployments;
 mod error;
+mod filter_reader;
 pub mod filters;
 pub mod ids;
 pub mod index;
@@ -94,7 +96,7 @@ use crate::chain::candidates::Candidates;
 use crate::chain::catching_up::CatchingUp;
 use crate::chain::coins::CoinsCache;
 use crate::chain::deployments::Known;
-use crate::chain::filters::MadeFilters;
+use crate::chain::filter_reader::MadeFilters;
 use crate::chain::ids::{BlockIds, REMEMBERED_BLOCKS};
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::repair::Damage;

@@ -12,7 +12,7 @@ use crate::chain::active::ActiveChain;
 use crate::chain::candidates::Candidates;
 use crate::chain::catching_up::CatchingUp;
 use crate::chain::coins::{CoinsCache, change_coin};
-use crate::chain::filters::MadeFilters;
+use crate::chain::filter_reader::MadeFilters;
 use crate::chain::index::BlockIndex;
 use crate::chain::repair::Damage;
 use crate::chain::signatures::Verification;

@@ -13,7 +13,8 @@ use tally_primitives::units::Height;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 
 use crate::chain::connect::{Below, check_witnesses_at, connect_block, disconnect_block};
-use crate::chain::filters::{FilterReader, FilterRecord};
+use crate::chain::filter_reader::FilterReader;
+use crate::chain::filters::FilterRecord;
 use crate::chain::index::EntryId;
 use crate::chain::store::{BlockStatus, BlockUndo, CoinChanges};
 use crate::chain::{Chain, ChainError};
