@@ -96,8 +96,8 @@ impl Matches {
 
     /// For a search that has read only a part of the index. The only match of a few digits may be the wrong thing.
     fn in_part_of_index(mut found: Vec<Found>, short: &ShortId) -> Self {
-        let mut limit = "The chain is so long that the node has searched only a part of it. \
-                         Give the whole id, or add its last digits, as in 558890e0..c4f1."
+        let mut limit = "But this chain is so long that the node has searched only a part of it: \
+                         use the whole id, or add its last digits, as in 558890e0..c4f1."
             .to_owned();
         if let [only] = &found[..]
             && !short.identifies(only)
