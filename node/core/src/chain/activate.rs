@@ -27,7 +27,8 @@ pub(super) struct Progress {
 impl Chain {
     /// Takes one step toward the best branch, or toward `target` if the caller has chosen one. A step either disconnects
     /// the tip, or connects as many blocks as fit into a [`Window`]. [`Chain::activate`] repeats it until no branch is
-    /// better than the tip. All of this happens in memory: [`Chain::take_changes`] hands it to the store later.
+    /// better than the tip; on a long way it pauses, and the node calls it again. All of this happens in memory:
+    /// [`Chain::take_changes`] hands it to the store later.
     ///
     /// No code undoes a reorganisation that meets a bad block. The next step simply chooses again. If the old branch is
     /// the best one without the bad block, the same steps lead back to it.

@@ -25,7 +25,8 @@ pub struct Position {
 }
 
 /// How the active chain has changed. A block that was disconnected and connected again is not in it. The blocks
-/// themselves are asked for by hash ([`Chain::block`]), so a reorganisation of any depth needs little memory.
+/// themselves are asked for by hash ([`Chain::block`](super::Chain::block)), so a reorganisation of any depth needs little
+/// memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TipChange {
     /// Blocks that left, from the old tip downwards.
