@@ -17,6 +17,7 @@ use tally_testing::node::{Place, TestNode, another, program, somebody, stderr, w
 use tally_testing::skip;
 
 use super::disks::{assert_stops_for, move_to_own_disk};
+use super::explorer::get;
 use super::prune::PRUNED;
 use super::repair::{DAMAGED, FAILPOINTS, copy, mine, position, spoil};
 
@@ -67,7 +68,7 @@ fn a_loaded_node_is_of_use_at_once() {
     assert!(code == Some(1) && text.contains("not empty"), "{text}");
 
     // Without peers, it stays at the snapshot's block.
-    let loaded = place.start("loaded", &[]);
+    let loaded = place.start("loaded", &["--web-listen", "127.0.0.1:0"]);
     assert_eq!(loaded.height().get(), BLOCKS - DEPTH);
     assert_eq!(coins_of(&loaded).1, digest);
     let info = loaded.call("getblockchaininfo", &[]);
@@ -76,6 +77,10 @@ fn a_loaded_node_is_of_use_at_once() {
     assert_eq!(info["snapshot"]["verified"], json!(false));
     assert_eq!(info["pruneheight"], json!(BLOCKS - DEPTH + 1));
     assert!(info["warnings"][0].as_str().unwrap().contains("snapshot"), "{info}");
+
+    // The address has a payment in every block, so its page must not say that there is none.
+    let page = get(&loaded, &format!("/address/{}", somebody())).body;
+    assert!(page.contains("history only from block 46.") && !page.contains("has no payment"), "{page}");
 
     // With a peer, it reaches the tip, with the same coins.
     let full = place.start("full", &[]);
