@@ -1,7 +1,9 @@
 //! Headers: whose chain has the most work, headers that come too early, and the announcement of a new tip.
 
+use tally_node_core::node::limits::MIN_STALL_TIMEOUT_MS;
 use tally_node_core::node::output::Warning;
 use tally_node_core::node::peers::connection::DisconnectReason;
+use tally_node_core::node::peers::peer::PeerId;
 use tally_node_core::stratum::NoWork;
 use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::hash::BlockHash;
@@ -11,6 +13,14 @@ use tally_wire::{InventoryItem, Message};
 use super::compact::{block_of, compact, willing_peer};
 use super::sync::{chain, deliver};
 use crate::bench::{Bench, block, header, headers, much_work};
+
+fn locator_sent_to(bench: &mut Bench, peer: PeerId) -> Vec<BlockHash> {
+    let locator = bench.sent_to(peer).into_iter().find_map(|message| match message {
+        Message::GetHeaders { locator, .. } => Some(locator),
+        _ => None,
+    });
+    locator.expect("headers are asked for")
+}
 
 #[test]
 fn the_two_best_claims_are_asked() {
@@ -40,11 +50,7 @@ fn a_full_headers_message_brings_another_request() {
     let peer = bench.peer_claiming(much_work());
     bench.sent_to(peer);
     bench.receive(peer, headers(&blocks[..2_000]));
-    let locator = bench.sent_to(peer).into_iter().find_map(|message| match message {
-        Message::GetHeaders { locator, .. } => Some(locator),
-        _ => None,
-    });
-    let locator = locator.expect("the next headers are asked for");
+    let locator = locator_sent_to(&mut bench, peer);
     assert_eq!(locator[0], blocks[1_999].hash());
     assert_eq!(locator.last(), Some(&bench.genesis().hash()));
     assert!(locator.len() <= 101);
@@ -64,6 +70,29 @@ fn a_block_with_an_unknown_parent_starts_header_sync() {
     bench.receive(peer, headers(&blocks));
     deliver(&mut bench, &[peer], &blocks);
     assert_eq!(bench.height(), 3);
+}
+
+#[test]
+fn a_peer_delivers_its_part_of_a_withheld_chain() {
+    let blocks = chain(15, 0);
+    for height in 1..=15 {
+        let mut bench = Bench::new();
+        let withholder = bench.peer();
+        bench.receive(withholder, headers(&blocks));
+
+        let owned = &blocks[..height as usize];
+        let index = bench.node.chain().index();
+        let work = index.get(index.find(&owned.last().unwrap().hash()).unwrap()).work;
+        let honest = bench.peer_claiming(work);
+
+        let locator = locator_sent_to(&mut bench, honest);
+        let common = owned.iter().rposition(|block| locator.contains(&block.hash()));
+        bench.receive(honest, headers(&owned[common.map_or(0, |common| common + 1)..]));
+
+        bench.advance(MIN_STALL_TIMEOUT_MS);
+        deliver(&mut bench, &[honest], owned);
+        assert_eq!(bench.height(), height);
+    }
 }
 
 /// The header is known, but the peer that showed it has left. The next one that claims as much work may have the

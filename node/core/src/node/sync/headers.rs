@@ -49,10 +49,16 @@ impl ChainSync {
     }
 
     /// Asks a peer what it has beyond our best header.
+    ///
+    /// If the locator has the peer's tip, the answer is empty, and does not show which blocks the peer can deliver. So
+    /// the locator leaves out our best header, and a block that we still need if it has the work that the peer claims.
     pub fn request_headers(&mut self, id: PeerId, index: &BlockIndex, now: Timestamp) -> Option<Output> {
         let best = index.best_header();
-        // From its parent on, so that the answer of a peer on the same chain is never empty.
-        let locator = index.locator(index.parent(best).unwrap_or(best));
+        let mut locator = index.locator(index.parent(best).unwrap_or(best));
+
+        let claimed_work = self.peers.get(id)?.headers.claimed_work;
+        let is_needed_tip = |block| !index.get(block).linked && index.get(block).work == claimed_work;
+        locator.retain(|hash| !index.find(hash).is_some_and(is_needed_tip));
         self.get_headers(id, locator, now)
     }
 
