@@ -11,10 +11,13 @@ permissions:
 
 jobs:
   release:
-    runs-on: ubuntu-latest
+    # A named image, so that the system that builds a release changes only when we choose. This one has the longest support.
+    runs-on: ubuntu-26.04
     timeout-minutes: 240
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
 
       - name: Install what the book and the playground need
         run: |
@@ -24,7 +27,7 @@ jobs:
 
       - run: packaging/release
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: target/packages

@@ -35,7 +35,7 @@ jobs:
         # Many readers have a space in the name of their home directory.
         working-directory: Jane Doe
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           path: Jane Doe
           persist-credentials: false
@@ -63,7 +63,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # `semver` reads the releases from the history.
           fetch-depth: 0
