@@ -25,7 +25,7 @@ jobs:
       PACKAGE: ${{ vars.TALLYSTICK_PACKAGE }}
       SOURCE: ${{ vars.TALLYSTICK_SOURCE }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
 
       - name: Install the package
         if: env.PACKAGE != ''
@@ -33,7 +33,7 @@ jobs:
 
       - name: Find the program of an earlier run
         if: env.PACKAGE == ''
-        uses: actions/cache@v4
+        uses: actions/cache@v5
         with:
           path: ~/.cargo/bin/tally
           key: tally-${{ env.SOURCE }}
@@ -59,7 +59,7 @@ jobs:
 
       - name: Keep the result for other programs (JUnit)
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: result
           path: result.xml
