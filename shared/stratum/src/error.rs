@@ -50,6 +50,15 @@ impl ErrorReply {
         [ErrorCode::Unauthorized, ErrorCode::NotSubscribed].iter().any(|code| self.code == Some(*code as i64))
     }
 
+    /// Whether a share was refused because its job has ended. ckpool has no code for that, only two texts.
+    #[doc(hidden)]
+    pub fn is_stale(&self) -> bool {
+        const TEXTS_OF_CKPOOL: [&str; 2] = ["Stale", "Invalid JobID"];
+
+        self.code == Some(ErrorCode::JobNotFound as i64)
+            || TEXTS_OF_CKPOOL.iter().any(|text| text.eq_ignore_ascii_case(&self.text))
+    }
+
     /// Text and code in one line, for people.
     pub fn reason(&self) -> String {
         match (self.code, self.text.as_str()) {

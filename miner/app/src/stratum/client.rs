@@ -452,7 +452,7 @@ impl Client {
             Err(refusal) => Some(refusal),
         };
         let is_login_lost = refusal.as_ref().is_some_and(ErrorReply::is_login_lost);
-        let is_stale = refusal.as_ref().is_some_and(|refusal| refusal.code == Some(ErrorCode::JobNotFound as i64));
+        let is_stale = refusal.as_ref().is_some_and(ErrorReply::is_stale);
         let refusal = refusal.map(|refusal| refusal.reason());
         self.outputs.push_back(Output::Answered(Submission { hash, purpose, is_block, refusal, is_stale }));
         if is_login_lost {

@@ -47,6 +47,18 @@ fn the_reason_beside_the_error_is_reported() {
 }
 
 #[test]
+fn ckpool_reports_stale_shares_without_a_code() {
+    let mut talk = Talk::working();
+    for (reason, is_stale) in [("Stale", true), ("Invalid JobID", true), ("Duplicate", false), ("Above target", false)]
+    {
+        talk.submit(&talk.found());
+        let id = talk.last("mining.submit")["id"].clone();
+        talk.hear(&json!({"id": id, "result": false, "error": null, "reject-reason": reason}));
+        assert_eq!(talk.answered.last().unwrap().is_stale, is_stale, "{reason}");
+    }
+}
+
+#[test]
 fn shares_of_cleaned_jobs_are_stale() {
     let mut talk = Talk::working();
     talk.notify("j2", "09", false);
