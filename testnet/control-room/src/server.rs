@@ -376,7 +376,12 @@ async fn events(
         };
         Some((Ok::<Bytes, Infallible>(bytes), watcher))
     });
-    let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
+    let headers = [
+        (header::CONTENT_TYPE, "text/event-stream"),
+        (header::CACHE_CONTROL, "no-store"),
+        // Otherwise nginx holds events back until its buffer is full.
+        (header::HeaderName::from_static("x-accel-buffering"), "no"),
+    ];
     (headers, Body::from_stream(body)).into_response()
 }
 

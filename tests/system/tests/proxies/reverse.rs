@@ -2,8 +2,9 @@
 //! WebSocket. The examples are the blocks `nginx,check`, `caddy,check` and `apache,check`, on whatever page.
 
 use std::fs;
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use serde_json::{Value, json};
 use tally_node_core::testing::params;
 use tally_node_core::testing::{BlockBuilder, allocations, split};
 use tally_primitives::units::Height;
+use tally_system::network::{Background, Net};
 use tally_system::require;
 use tally_testing::node::{DEADLINE, Place, TestNode, cookie, wait_for};
 use tally_tls::certificate::CertificateFiles;
@@ -272,4 +274,23 @@ fn long_polls_outlast_the_proxies() {
             });
         }
     });
+}
+
+#[test]
+fn events_pass_a_plain_nginx_at_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let net = Net::up(&directory.path().join("net"), &["--nodes", "2", "--hashrate", "0", "--made-for", "1k"]);
+
+    // A socket in the test's directory cannot be taken, as a port can.
+    let socket = directory.path().join("socket");
+    let room = net.report["web"].as_str().unwrap().split('/').nth(2).unwrap();
+    let server = format!("server {{ listen unix:{}; location / {{ proxy_pass http://{room}; }} }}", socket.display());
+    let _proxy = Background(run("nginx", directory.path(), 0, &server));
+
+    let mut stream = wait_for("nginx listens", || UnixStream::connect(&socket).ok());
+    stream.set_read_timeout(Some(DEADLINE)).unwrap();
+    stream.write_all(b"GET /api/events HTTP/1.0\r\n\r\n").unwrap();
+
+    let first = BufReader::new(stream).lines().map(Result::unwrap).find(|line| line.starts_with("data: ")).unwrap();
+    assert!(serde_json::from_str::<Value>(&first["data: ".len()..]).unwrap().is_array());
 }
