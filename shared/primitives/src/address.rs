@@ -10,6 +10,7 @@ use bech32::primitives::iter::{ByteIterExt, Fe32IterExt};
 use bech32::{Bech32m, Fe32, Hrp};
 
 use crate::hash::LockHash;
+use crate::printable::quoted;
 use crate::serde_as_text;
 use crate::text::joined;
 
@@ -58,23 +59,21 @@ impl fmt::Display for AddressPrefix {
 #[allow(missing_docs, reason = "each message names its fields")]
 pub enum AddressError {
     /// Not bech32m at all, or a mistyped character.
-    #[error("'{text}' is not an address: {reason}")]
+    #[error("'{}' is not an address: {reason}", quoted(.text))]
     Malformed {
         text: String,
         /// What the checksum's decoder says.
         reason: String,
     },
     /// A version that this program does not know.
-    #[error("'{text}' is an address of version {version}; only version 0 is known")]
+    #[error("'{}' is an address of version {version}; only version 0 is known", quoted(.text))]
     UnknownVersion { text: String, version: u8 },
-    #[error("'{text}' is not an address: it holds {size} bytes instead of 32")]
+    #[error("'{}' is not an address: it holds {size} bytes instead of 32", quoted(.text))]
     WrongLength { text: String, size: usize },
-    #[error(
-        "'{text}' is an address of another network: it begins with '{found}', this network's begin with '{expected}'"
-    )]
+    #[error("'{}' is an address of another network: it begins with '{found}', this network's begin with '{expected}'", quoted(.text))]
     WrongNetwork { text: String, found: String, expected: String },
     /// An address of Bitcoin, which people often have at hand.
-    #[error("'{text}' is a Bitcoin address: this network's addresses begin with '{expected}1'")]
+    #[error("'{}' is a Bitcoin address: this network's addresses begin with '{expected}1'", quoted(.text))]
     Bitcoin { text: String, expected: String },
     #[error("'{prefix}' cannot be an address prefix: 1 to 16 lower-case letters and digits are needed")]
     BadPrefix { prefix: String },

@@ -8,10 +8,11 @@ use sha2::{Digest, Sha256};
 use tally_lanes::Prefix;
 
 use crate::encode::hex_bytes;
+use crate::printable::quoted;
 
 /// Why a text is not a hash.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{text}' is not a hash: 64 hexadecimal digits are needed")]
+#[error("'{}' is not a hash: 64 hexadecimal digits are needed", quoted(.text))]
 pub struct HashParseError {
     /// The text that could not be read.
     pub text: String,

@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::encode::shown;
 use crate::hash::{BlockHash, HashParseError};
+use crate::printable::quoted;
 
 /// Why compact bits are not a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -77,7 +78,7 @@ impl CompactTarget {
 
 /// Why a text is not a compact target.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{text}' is not a compact target: 0x and eight hexadecimal digits are needed, as in 0x1d00ffff")]
+#[error("'{}' is not a compact target: 0x and eight hexadecimal digits are needed, as in 0x1d00ffff", quoted(.text))]
 pub struct CompactTargetParseError {
     /// The text that could not be read.
     pub text: String,

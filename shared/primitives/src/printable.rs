@@ -35,6 +35,24 @@ pub fn one_line(text: &str) -> String {
     line
 }
 
+/// The part of a wrong value that an error repeats: the whole may have megabytes.
+#[doc(hidden)]
+pub fn quoted(value: &str) -> String {
+    /// Enough for a coin, or for a node's identity with its address.
+    const MAX_CHARACTERS: usize = 160;
+
+    start_of(value, MAX_CHARACTERS)
+}
+
+/// The first characters of a text, and an ellipsis if there are more.
+#[doc(hidden)]
+pub fn start_of(text: &str, max_characters: usize) -> String {
+    match text.char_indices().nth(max_characters) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
 /// Text of several lines that is safe to print: each of them is [one line](one_line).
 pub fn lines(text: &str) -> String {
     text.split('\n').map(one_line).collect::<Vec<_>>().join("\n")

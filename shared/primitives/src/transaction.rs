@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::encode::{self, encode};
 use crate::hash::{BlockHash, HashTag, LockHash, SigHash, Txid, Wtxid, sha256d, sha256d_each};
 use crate::keys::{PublicKey, SecretKey};
+use crate::printable::quoted;
 use crate::spending::{SpendingPolicy, Witness};
 use crate::units::{Amount, Height};
 
@@ -46,7 +47,7 @@ impl fmt::Display for OutPoint {
 
 /// Why a text is not an outpoint.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{text}' is not an outpoint: write TXID:INDEX")]
+#[error("'{}' is not an outpoint: write TXID:INDEX", quoted(.text))]
 pub struct OutPointParseError {
     /// The text that could not be read.
     pub text: String,

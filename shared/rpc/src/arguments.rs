@@ -2,8 +2,9 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tally_primitives::printable::quoted;
 
-use crate::error::{INVALID_PARAMETER, INVALID_PARAMS, RpcError, TYPE_ERROR};
+use crate::error::{INVALID_PARAMETER, INVALID_PARAMS, RpcError, TYPE_ERROR, shorten_reason};
 use crate::jsonrpc::Params;
 use crate::methods::Method;
 
@@ -33,7 +34,7 @@ impl Arguments {
                 let values =
                     method.params.iter().map(|param| named.remove(param.name).unwrap_or(Value::Null)).collect();
                 if let Some(name) = named.keys().next() {
-                    return refuse(format!("{} has no parameter {name:?}", method.name));
+                    return refuse(format!("{} has no parameter {:?}", method.name, quoted(name)));
                 }
                 values
             }
@@ -69,7 +70,7 @@ impl Arguments {
             return Ok(None);
         };
         serde_json::from_value(value.clone()).map(Some).map_err(|error| {
-            let reason = error.to_string();
+            let reason = shorten_reason(&error.to_string());
             // Only the text distinguishes the two.
             let code = if reason.starts_with("invalid type") { TYPE_ERROR } else { INVALID_PARAMETER };
             RpcError::new(code, format!("parameter {name:?}: {reason}"))

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tally_primitives::printable::{quoted, start_of};
 
 /// The body is not JSON.
 pub const PARSE_ERROR: i32 = -32700;
@@ -64,10 +65,23 @@ pub struct RpcError {
     pub data: Option<Value>,
 }
 
+/// No message of ours is as long, unless it repeats a parameter.
+const MAX_MESSAGE_CHARACTERS: usize = 2_000;
+
+/// serde's errors repeat the whole value, and may end with what was expected.
+pub(crate) fn shorten_reason(reason: &str) -> String {
+    const MAX_CHARACTERS: usize = 400;
+
+    match reason.rsplit_once(", expected ") {
+        Some((found, expected)) => format!("{}, expected {}", quoted(found), quoted(expected)),
+        None => start_of(reason, MAX_CHARACTERS),
+    }
+}
+
 impl RpcError {
-    /// An error with a code of this module and one line of text.
+    /// An error with a code of this module and one line of text. A text of thousands of characters loses its end.
     pub fn new(code: i32, message: impl Into<String>) -> RpcError {
-        RpcError { code, message: message.into(), data: None }
+        RpcError { code, message: start_of(&message.into(), MAX_MESSAGE_CHARACTERS), data: None }
     }
 
     /// The same error with detail for programs.
@@ -79,7 +93,7 @@ impl RpcError {
 
     /// There is no method of this name.
     pub fn method_not_found(method: &str) -> RpcError {
-        RpcError::new(METHOD_NOT_FOUND, format!("no method {method:?}; `help` lists them"))
+        RpcError::new(METHOD_NOT_FOUND, format!("no method {:?}; `help` lists them", quoted(method)))
     }
 
     /// A parameter is out of range or makes no sense (-8).

@@ -21,11 +21,17 @@ pub enum Version {
 }
 
 impl Version {
-    /// The style of a request. Only version 2.0 defines an answer to one that is not an object.
-    fn of(request: &Value) -> Version {
-        match request {
-            Value::Object(fields) if fields.get("jsonrpc").and_then(Value::as_str) != Some("2.0") => Version::One,
-            _ => Version::Two,
+    /// The style of a request; `None` if it names a version that does not exist.
+    fn of(request: &Map<String, Value>) -> Option<Version> {
+        // Version 1 has no such field. Bitcoin's clients send it all the same, in several forms.
+        let is_one = |name: &str| ["1", "1.0", "1.1"].contains(&name);
+
+        match request.get("jsonrpc") {
+            None | Some(Value::Null) => Some(Version::One),
+            Some(Value::String(name)) if name == "2.0" => Some(Version::Two),
+            Some(Value::String(name)) if is_one(name) => Some(Version::One),
+            Some(Value::Number(number)) if is_one(&number.to_string()) => Some(Version::One),
+            Some(_) => None,
         }
     }
 
@@ -65,20 +71,6 @@ pub struct Request {
     pub params: Params,
 }
 
-#[derive(Deserialize)]
-struct RawRequest {
-    #[serde(default, deserialize_with = "present")]
-    id: Option<Value>,
-    method: String,
-    #[serde(default)]
-    params: Option<Params>,
-}
-
-/// Distinguishes an `id` of null from a missing `id`.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
-    Value::deserialize(deserializer).map(Some)
-}
-
 impl Request {
     /// A request of version 2.0 with parameters by position.
     pub fn new(id: u64, method: impl Into<String>, params: Vec<Value>) -> Request {
@@ -94,18 +86,38 @@ impl Request {
     // The error is an answer, created at most once for each request. So its size does not matter.
     #[allow(clippy::result_large_err)]
     pub fn from_value(value: Value) -> Result<Request, Response> {
-        let id = value.get("id").cloned().unwrap_or(Value::Null);
-        let version = Version::of(&value);
-        let raw: RawRequest = serde_json::from_value(value).map_err(|error| {
-            let error = RpcError::new(INVALID_REQUEST, format!("not a request: {error}"));
-            Response::failure(version, id, error)
-        })?;
-        // Only version 2.0 knows notifications: an older request is answered with a null id.
-        let id = match version {
-            Version::Two => raw.id,
-            Version::One => Some(raw.id.unwrap_or(Value::Null)),
+        let refuse = |version, id: Option<Value>, problem: &str| {
+            let error = RpcError::new(INVALID_REQUEST, format!("not a request: {problem}"));
+            Err(Response::failure(version, id.unwrap_or_default(), error))
         };
-        Ok(Request { version, id, method: raw.method, params: raw.params.unwrap_or_default() })
+
+        // Only version 2.0 defines an answer to these.
+        let Value::Object(mut fields) = value else { return refuse(Version::Two, None, "it is not an object") };
+        let id = fields.remove("id");
+        let is_id_valid = matches!(id, None | Some(Value::Null | Value::String(_) | Value::Number(_)));
+        let Some(version) = Version::of(&fields) else {
+            return refuse(Version::Two, id.filter(|_| is_id_valid), "its jsonrpc is neither \"2.0\" nor \"1.0\"");
+        };
+
+        // Version 1 allows any id, and has no notifications: a request without an id is answered with a null id.
+        let id = match version {
+            Version::One => Some(id.unwrap_or_default()),
+            Version::Two if is_id_valid => id,
+            Version::Two => return refuse(version, None, "its id is not a string, a number or null"),
+        };
+
+        let Some(Value::String(method)) = fields.remove("method") else {
+            return refuse(version, id, "its method is missing, or is not a string");
+        };
+
+        let params = match fields.remove("params") {
+            None => Params::default(),
+            Some(Value::Null) if version == Version::One => Params::default(),
+            Some(Value::Array(values)) => Params::Positional(values),
+            Some(Value::Object(named)) => Params::Named(named),
+            Some(_) => return refuse(version, id, "its params are neither an array nor an object"),
+        };
+        Ok(Request { version, id, method, params })
     }
 
     /// The answer to this request; `None` if it is a notification.

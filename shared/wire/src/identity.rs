@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use tally_primitives::printable::quoted;
 use tally_primitives::serde_as_text;
 
 #[cfg(feature = "noise")]
@@ -46,7 +47,7 @@ serde_as_text!(NodeId);
 
 /// A text that is not an identity.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is not a node's identity: 64 hexadecimal digits are needed")]
+#[error("{:?} is not a node's identity: 64 hexadecimal digits are needed", quoted(.text))]
 pub struct NodeIdParseError {
     /// The text that could not be read.
     pub text: String,

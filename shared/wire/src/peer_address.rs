@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
+use tally_primitives::printable::quoted;
 use tally_primitives::serde_as_text;
 
 use crate::identity::{NodeId, NodeIdParseError};
@@ -90,9 +91,7 @@ pub enum PeerAddressError {
         #[from]
         source: NodeIdParseError,
     },
-    #[error(
-        "{text:?} is not an address; give IP:PORT, NAME:PORT or PORT, with ID@ before it if only that node will do"
-    )]
+    #[error("{:?} is not an address; give IP:PORT, NAME:PORT or PORT, with ID@ before it if only that node will do", quoted(.text))]
     Place { text: String },
 }
 

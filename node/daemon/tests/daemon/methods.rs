@@ -55,6 +55,38 @@ fn every_method_in_the_table_exists() {
 }
 
 #[test]
+fn errors_quote_only_the_start_of_a_parameter() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+    let long = json!(format!("{}END", "long text ".repeat(1_000)));
+
+    let mut faults = Vec::new();
+    let mut check = |method: &str, params: &[Value]| {
+        if let Err(ClientError::Rpc(error)) = node.try_call(method, params) {
+            let text = json!(error).to_string();
+            faults.extend((text.len() > 700 || text.contains("END")).then(|| format!("{method:.30}: {text:.80}")));
+        }
+    };
+
+    check(long.as_str().unwrap(), &[]);
+    for method in METHODS.iter().filter(|method| method.name != "stop") {
+        // One of these lets the method come as far as the long parameter.
+        let others = [json!(1), json!("127.0.0.1"), json!(node.tip()), json!(somebody()), json!([somebody()])];
+        for (index, other) in (0..method.params.len()).flat_map(|index| others.iter().map(move |other| (index, other)))
+        {
+            for value in [long.clone(), json!([long]), json!({ long.as_str().unwrap(): long })] {
+                let mut params = vec![other.clone(); index];
+                params.push(value);
+                params.extend(method.params[index + 1..].iter().filter(|param| param.required).map(|_| json!("add")));
+                check(method.name, &params);
+            }
+        }
+    }
+    faults.dedup();
+    assert!(faults.is_empty(), "{faults:#?}");
+}
+
+#[test]
 fn new_rules_are_shown_until_they_apply() {
     let place = Place::new(&Params::devnet());
     let node = place.start("node", &[]);

@@ -52,6 +52,9 @@ fn version_one_of_miners() {
     for body in [
         r#"{"id":1,"method":"getblockcount"}"#,
         r#"{"jsonrpc":"1.0","id":1,"method":"getblockcount","params":[]}"#,
+        r#"{"jsonrpc":"1.1","id":1,"method":"getblockcount","params":null}"#,
+        r#"{"jsonrpc":1.0,"id":1,"method":"getblockcount"}"#,
+        r#"{"jsonrpc":null,"id":1,"method":"getblockcount"}"#,
         r#"{"version":"1.1","id":1,"method":"getblockcount","params":null}"#,
     ] {
         let request = single(body);
@@ -100,6 +103,24 @@ fn malformed_requests_are_refused() {
     assert_eq!(refused("[1,2,3]", 2), (INVALID_REQUEST, Value::Null));
     // Nesting is bounded by the JSON reader: no stack overflow.
     assert_eq!(refused(&"[".repeat(100_000), 10).0, PARSE_ERROR);
+}
+
+#[test]
+fn shapes_that_version_two_forbids_are_refused() {
+    for (body, id) in [
+        (r#"{"jsonrpc":"2.0","id":{"a":1},"method":"stop"}"#, Value::Null),
+        (r#"{"jsonrpc":"2.0","id":[1],"method":"stop"}"#, Value::Null),
+        (r#"{"jsonrpc":"2.0","id":true,"method":"stop"}"#, Value::Null),
+        (r#"{"jsonrpc":"2.0","id":7,"method":"stop","params":null}"#, json!(7)),
+        (r#"{"jsonrpc":"3.0","id":7,"method":"stop"}"#, json!(7)),
+        (r#"{"jsonrpc":2.0,"id":7,"method":"stop"}"#, json!(7)),
+    ] {
+        assert_eq!(refused(body, 10), (INVALID_REQUEST, id), "{body}");
+    }
+
+    let Ok(Incoming::Batch(items)) = Incoming::parse(br#"[[1,"stop",[]]]"#, 10) else { panic!("not a batch") };
+    assert!(items[0].is_err(), "an array is not a request");
+    assert_eq!(single(r#"{"id":[1],"method":"stop"}"#).id, Some(json!([1])), "version 1 allows any id");
 }
 
 #[test]

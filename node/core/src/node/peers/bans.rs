@@ -12,6 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::printable::quoted;
 use tally_primitives::serde_as_text;
 use tally_primitives::units::Timestamp;
 
@@ -63,7 +64,7 @@ impl fmt::Display for BanTarget {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{text}' is neither an IP address nor IP:PORT")]
+#[error("'{}' is neither an IP address nor IP:PORT", quoted(.text))]
 pub struct BanTargetParseError {
     pub text: String,
 }

@@ -11,6 +11,7 @@ use tally_node_core::node::peers::bans::{Ban, BanError, BanTarget};
 use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo as CorePeer, Role};
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::printable::quoted;
 use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{
@@ -171,7 +172,10 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
     let peer: PeerAddress = text.parse().map_err(|error| RpcError::invalid_parameter(format!("{error}")))?;
     let command: String = arguments.required("command")?;
     if !matches!(command.as_str(), "add" | "remove" | "onetry") {
-        return Err(RpcError::invalid_parameter(format!("command must be add, remove or onetry, not {command:?}")));
+        return Err(RpcError::invalid_parameter(format!(
+            "command must be add, remove or onetry, not {:?}",
+            quoted(&command)
+        )));
     }
     if peer.id.is_some() && !context.transport.is_encrypted() {
         return Err(RpcError::invalid_parameter("without encryption a peer cannot prove its identity"));
@@ -185,7 +189,7 @@ pub(super) async fn addnode(context: &Context, arguments: &Arguments) -> Result<
     } else {
         // The node would keep trying, but the operator should hear of a typing mistake at once.
         let found = transport.addresses_of(&target).await;
-        found.map_err(|error| RpcError::invalid_parameter(format!("cannot reach {text:?}: {error}")))?;
+        found.map_err(|error| RpcError::invalid_parameter(format!("cannot reach {:?}: {error}", quoted(&text))))?;
         let (earlier, dialled) = (transport.pin(&target), target.clone());
         transport.set_pin(target.clone(), peer.id.or(earlier));
         let outcome = context.node.call(move |core, now| match command.as_str() {
@@ -230,7 +234,7 @@ pub(super) async fn disconnectnode(context: &Context, arguments: &Arguments) -> 
     let id: Option<u64> = arguments.optional("nodeid")?;
     let known = match (address, id) {
         (Some(address), None) => {
-            let odd = || RpcError::invalid_parameter(format!("{address:?} is not an address; give IP:PORT"));
+            let odd = || RpcError::invalid_parameter(format!("{:?} is not an address; give IP:PORT", quoted(&address)));
             let target = address.parse::<PeerAddress>().map_err(|_| odd())?.target(context.params.peer_port);
             context.node.call(move |core, now| core.node.disconnect_address(now, target)).await
         }
@@ -249,7 +253,7 @@ pub(super) async fn setban(context: &Context, arguments: &Arguments) -> Result<V
     let absolute = arguments.optional("absolute")?.unwrap_or(false);
     let command: String = arguments.required("command")?;
     if !matches!(command.as_str(), "add" | "remove") {
-        return Err(RpcError::invalid_parameter(format!("command must be add or remove, not {command:?}")));
+        return Err(RpcError::invalid_parameter(format!("command must be add or remove, not {:?}", quoted(&command))));
     }
     let today = context.node.call(|core, now| core.node.chain().date(now)).await?;
     let until = ban_end(today, seconds, absolute);
