@@ -139,7 +139,11 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
         &["tally-primitives", "tally-class-core", "tally-node-core", "tally-wallet-core", "tally-wire"],
         &[],
     ),
-    ("tally-examiner", &["tally-primitives", "tally-consensus", "tally-wire", "tally-rpc", "tally-launch"], &[]),
+    (
+        "tally-examiner",
+        &["tally-primitives", "tally-process", "tally-consensus", "tally-wire", "tally-rpc", "tally-launch"],
+        &[],
+    ),
     (
         "tally-playground",
         &[
@@ -444,6 +448,19 @@ fn one_module_knows_operating_systems() {
         }
     }
     assert_none("code for one operating system outside tally_process::system", &complaints);
+}
+
+#[test]
+fn programs_read_whole_files_with_a_limit() {
+    let mut complaints = Vec::new();
+    for folder in PROGRAM_FOLDERS {
+        // That module reads only what the kernel writes.
+        let is_checked = |file: &SourceFile| !file.path.starts_with(SYSTEM_MODULE) && !file.path.contains("tests");
+        for file in workspace::files(folder, &["rs"]).into_iter().filter(is_checked) {
+            complaints.extend(uses(&file, ["fs::read", "fs::read_to_string"]));
+        }
+    }
+    assert_none("reads without a limit (use tally_process::files::read)", &complaints);
 }
 
 #[test]

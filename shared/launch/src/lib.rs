@@ -187,12 +187,15 @@ impl NodeProcess {
         self.child.wait()
     }
 
-    /// What this process has logged. Earlier ones may have written to the same file.
+    /// What this process has logged, or the last 16 MiB of that. Earlier ones may have written to the same file.
     pub fn log(&self) -> String {
+        const MAX_BYTES: u64 = 16 << 20;
+
         let mut text = Vec::new();
         let read = File::open(&self.log).and_then(|mut log| {
-            log.seek(SeekFrom::Start(self.log_start))?;
-            log.read_to_end(&mut text)
+            let start = log.metadata()?.len().saturating_sub(MAX_BYTES).max(self.log_start);
+            log.seek(SeekFrom::Start(start))?;
+            log.take(MAX_BYTES).read_to_end(&mut text)
         });
         match read {
             Ok(_) => String::from_utf8_lossy(&text).into_owned(),

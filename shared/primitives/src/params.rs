@@ -1,5 +1,7 @@
 //! Networks: what all nodes of one must agree on before the first block. Three are built in, others are TOML files.
 
+mod long_file;
+
 use core::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -9,13 +11,19 @@ use crate::block::{Block, Header};
 use crate::deployment::{Deployment, MAX_SIGNAL_BIT, RuleChange};
 use crate::hash::{BlockHash, MerkleRoot};
 use crate::pow::{CompactTarget, Target};
-use crate::printable::is_misleading;
+use crate::printable::{is_misleading, start_of};
 use crate::text::explain_sign;
 use crate::transaction::{Output, Transaction};
 use crate::units::{Amount, Height};
 
+#[doc(hidden)]
+pub use long_file::check_long_file;
+
 /// The largest network file, in bytes. The largest genesis block that can be stored fits in.
 pub const MAX_FILE_BYTES: usize = 16 << 20;
+
+/// An error repeats at most this much of the parser's message, which may quote the whole file.
+const MAX_MESSAGE_CHARACTERS: usize = 400;
 
 /// The version of the genesis block's header: the top bits 001, nothing rolled.
 const GENESIS_VERSION: u32 = 0x2000_0000;
@@ -118,6 +126,26 @@ pub fn changed_sign(text: &str, error: &toml::de::Error) -> Option<String> {
     explain_sign(text[line..].lines().next()?)
 }
 
+/// Such as `line 3: magic: invalid type`. The parser's own text has the whole line, which may be as long as the file.
+fn describe_mistake(text: &str, error: &toml::de::Error) -> String {
+    // Programs show commands in backquotes.
+    let mut problem = start_of(error.message(), MAX_MESSAGE_CHARACTERS).replace('`', "'");
+    problem.extend(changed_sign(text, error).map(|sign| format!("; {sign}")));
+
+    // A field that is missing at the top has no line.
+    let Some(before) = error.span().filter(|span| span.end > 0).and_then(|span| text.get(..span.start)) else {
+        return problem;
+    };
+    let index = before.matches('\n').count();
+
+    let is_plain = |key: &&str| !key.is_empty() && key.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_');
+    let key = text.lines().nth(index).and_then(|line| line.split_once('=')).map(|(key, _)| key.trim());
+    match key.filter(is_plain) {
+        Some(key) => format!("line {}: {}: {problem}", index + 1, start_of(key, MAX_MESSAGE_CHARACTERS)),
+        None => format!("line {}: {problem}", index + 1),
+    }
+}
+
 impl Params {
     /// The main network.
     pub fn mainnet() -> Params {
@@ -197,10 +225,10 @@ impl Params {
 
     /// Reads a network file.
     pub fn from_toml(text: &str) -> Result<Params, ParamsError> {
-        let params: Params = toml::from_str(text).map_err(|error| {
-            let sign = changed_sign(text, &error).map(|sign| format!("; {sign}")).unwrap_or_default();
-            ParamsError::Malformed { reason: error.to_string().trim().to_owned() + &sign }
-        })?;
+        let malformed = |reason| ParamsError::Malformed { reason };
+        check_long_file(text).map_err(malformed)?;
+
+        let params: Params = toml::from_str(text).map_err(|error| malformed(describe_mistake(text, &error)))?;
         params.check()?;
         Ok(params)
     }

@@ -9,7 +9,7 @@
 //!
 //! Spaces stay, because they matter in some kinds of files.
 
-use core::str;
+use core::{mem, str};
 use std::io::{self, ErrorKind, Read};
 
 /// The byte order mark, once it is decoded.
@@ -47,27 +47,49 @@ impl From<TextError> for io::Error {
 
 /// The text of a file, without a byte order mark, and with `\n` alone between its lines.
 pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
-    if DOCUMENTS.iter().any(|start| bytes.starts_with(start)) {
-        return Err(TextError::Document);
+    let text = match utf16_in(bytes) {
+        Some(utf16) => utf16.to_utf8()?,
+        None => check_utf8(bytes)?.as_bytes().to_vec(),
+    };
+    Ok(into_plain_text(text))
+}
+
+/// [`decode`] for a long file. If that is UTF-8, the text takes the memory of the bytes, which are then empty.
+#[doc(hidden)]
+pub fn decode_in_place(bytes: &mut Vec<u8>) -> Result<String, TextError> {
+    if utf16_in(bytes).is_some() {
+        return decode(bytes);
     }
-    let text = match bytes {
-        [0xef, 0xbb, 0xbf, rest @ ..] => from_utf8(rest),
-        [0xff, 0xfe, rest @ ..] => from_utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => from_utf16(rest, u16::from_be_bytes),
-        // Without a mark, the zero beside the first letter shows the order.
-        [1..=u8::MAX, 0, ..] => from_utf16(bytes, u16::from_le_bytes),
-        [0, 1..=u8::MAX, ..] => from_utf16(bytes, u16::from_be_bytes),
-        _ => from_utf8(bytes),
-    }?;
-    if text.contains('\0') { Err(TextError::NotText) } else { Ok(text) }
+
+    let mark_length = bytes.len() - check_utf8(bytes)?.len();
+    bytes.drain(..mark_length);
+    Ok(into_plain_text(mem::take(bytes)))
 }
 
 /// Reads a file of at most `max_bytes`: a wrong name may lead to a disk image, or a device without an end.
-pub fn read_limited(source: impl Read, max_bytes: u64, into: &mut Vec<u8>) -> io::Result<()> {
-    match source.take(max_bytes.saturating_add(1)).read_to_end(into)? as u64 > max_bytes {
-        true => Err(io::Error::new(ErrorKind::FileTooLarge, format!("it has more than {max_bytes} bytes"))),
-        false => Ok(()),
+pub fn read_limited(mut source: impl Read, max_bytes: u64, into: &mut Vec<u8>) -> io::Result<()> {
+    const FIRST_ROOM: usize = 8 << 10;
+
+    // One more byte shows that there are too many. The buffer doubles, but never grows beyond that byte.
+    let mut left = usize::try_from(max_bytes).unwrap_or(usize::MAX).saturating_add(1);
+    while left > 0 {
+        if into.len() == into.capacity() {
+            into.try_reserve_exact(into.len().max(FIRST_ROOM).min(left))?;
+        }
+
+        let room = (into.capacity() - into.len()).min(left);
+        if source.by_ref().take(room as u64).read_to_end(into)? < room {
+            return Ok(());
+        }
+        left -= room;
     }
+    Err(too_large(max_bytes))
+}
+
+/// The error for a file that exceeds its limit. The caller names the file.
+#[doc(hidden)]
+pub fn too_large(max_bytes: u64) -> io::Error {
+    io::Error::new(ErrorKind::FileTooLarge, format!("it has more than {max_bytes} bytes"))
 }
 
 /// Whether nobody can see a character. Programs add them to text that people copy, such as soft hyphens.
@@ -113,39 +135,68 @@ pub fn hex_digits(text: &str) -> String {
     joined
 }
 
-fn from_utf8(bytes: &[u8]) -> Result<String, TextError> {
-    match str::from_utf8(bytes) {
-        Ok(text) => Ok(with_plain_line_ends(text.chars(), text.len())),
-        Err(error) => {
-            let before = &bytes[..error.valid_up_to()];
-            Err(TextError::NotUtf8 { line: 1 + before.iter().filter(|byte| **byte == b'\n').count() })
+/// The text after the byte order mark.
+fn check_utf8(bytes: &[u8]) -> Result<&str, TextError> {
+    if DOCUMENTS.iter().any(|start| bytes.starts_with(start)) {
+        return Err(TextError::Document);
+    }
+
+    let text = str::from_utf8(bytes).map_err(|error| {
+        let before = &bytes[..error.valid_up_to()];
+        TextError::NotUtf8 { line: 1 + before.iter().filter(|byte| **byte == b'\n').count() }
+    })?;
+    if text.contains('\0') { Err(TextError::NotText) } else { Ok(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text)) }
+}
+
+/// The bytes after the byte order mark, and their order.
+struct Utf16<'a> {
+    bytes: &'a [u8],
+    unit: fn([u8; 2]) -> u16,
+}
+
+fn utf16_in(bytes: &[u8]) -> Option<Utf16<'_>> {
+    Some(match bytes {
+        [0xff, 0xfe, rest @ ..] => Utf16 { bytes: rest, unit: u16::from_le_bytes },
+        [0xfe, 0xff, rest @ ..] => Utf16 { bytes: rest, unit: u16::from_be_bytes },
+        // Without a mark, the zero beside the first letter shows the order.
+        [1..=u8::MAX, 0, ..] => Utf16 { bytes, unit: u16::from_le_bytes },
+        [0, 1..=u8::MAX, ..] => Utf16 { bytes, unit: u16::from_be_bytes },
+        _ => return None,
+    })
+}
+
+impl Utf16<'_> {
+    fn to_utf8(&self) -> Result<Vec<u8>, TextError> {
+        let (pairs, rest) = self.bytes.as_chunks::<2>();
+        let letters = || char::decode_utf16(pairs.iter().map(|pair| (self.unit)(*pair)));
+
+        let length: Result<usize, _> = letters().map(|letter| letter.map(char::len_utf8)).sum();
+        let length = length.ok().filter(|_| rest.is_empty()).ok_or(TextError::DamagedUtf16)?;
+        if pairs.contains(&[0, 0]) {
+            return Err(TextError::NotText);
         }
+
+        // The text may be a secret, and a string that grows leaves copies in memory.
+        let mut text = String::with_capacity(length);
+        text.extend(letters().flatten());
+        Ok(text.into_bytes())
     }
 }
 
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextError> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    let units = || pairs.iter().map(move |pair| unit(*pair));
-    if !rest.is_empty() || char::decode_utf16(units()).any(|letter| letter.is_err()) {
-        return Err(TextError::DamagedUtf16);
+/// Replaces CR LF and CR by LF, without making a copy.
+fn into_plain_text(mut utf8: Vec<u8>) -> String {
+    if utf8.contains(&b'\r') {
+        let mut is_after_return = false;
+        utf8.retain_mut(|byte| {
+            let is_second_half = is_after_return && *byte == b'\n';
+            is_after_return = *byte == b'\r';
+            if is_after_return {
+                *byte = b'\n';
+            }
+            !is_second_half
+        });
     }
-    // Two bytes of UTF-16 are at most three of UTF-8.
-    Ok(with_plain_line_ends(char::decode_utf16(units()).flatten(), 3 * pairs.len()))
-}
-
-/// Reserves `room` at once, because the text may be a secret, and a string that grows leaves copies in memory.
-fn with_plain_line_ends(letters: impl Iterator<Item = char>, room: usize) -> String {
-    let mut text = String::with_capacity(room);
-    let mut is_after_return = false;
-    for letter in letters {
-        match letter {
-            '\n' if is_after_return => {}
-            '\r' => text.push('\n'),
-            _ => text.push(letter),
-        }
-        is_after_return = letter == '\r';
-    }
-    text
+    String::from_utf8(utf8).expect("only ASCII characters have changed")
 }
 
 #[cfg(test)]

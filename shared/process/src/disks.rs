@@ -1,14 +1,12 @@
 //! Remembers which directories are on another disk. If that disk is missing, a program must not silently begin again in an
 //! empty directory of the system's disk.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::{env, path};
 
-use tally_primitives::text;
-
-use crate::files::{Readers, create_directory, replace_among_others};
+use crate::files::{Readers, create_directory, read, read_text, replace_among_others};
 use crate::system::{OpenOptionsExt, as_owner_of_home, mount_point};
 
 /// Far more than the directories that somebody has on other disks.
@@ -24,9 +22,7 @@ impl Disks {
     /// Owners edit the file, and one that cannot be read may name any directory.
     fn read(home: &Path) -> io::Result<Disks> {
         let file = home.join(".tallystick").join("disks");
-        let mut bytes = Vec::new();
-        let read = File::open(&file).and_then(|opened| text::read_limited(opened, MAX_BYTES, &mut bytes));
-        match read.and_then(|()| Ok(text::decode(&bytes)?)) {
+        match read_text(&file, MAX_BYTES) {
             Ok(text) => Ok(Disks { file, text }),
             // Nothing is remembered yet.
             Err(_) if file.symlink_metadata().is_err() => Ok(Disks { file, text: String::new() }),
@@ -47,7 +43,7 @@ impl Disks {
         let line = format!("{gap}{}\t{}\n", mount.display(), directory.display());
         create_directory(self.file.parent().unwrap_or(Path::new(".")))?;
 
-        if fs::read(&self.file).is_ok_and(|bytes| bytes != self.text.as_bytes()) {
+        if read(&self.file, MAX_BYTES).is_ok_and(|bytes| bytes != self.text.as_bytes()) {
             // An editor has saved it in another form, which the new line would not fit.
             return replace_among_others(&self.file, (self.text + &line).as_bytes(), Readers::Owner);
         }

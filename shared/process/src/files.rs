@@ -1,9 +1,10 @@
-//! Files that survive a crash, and locks between processes.
+//! Files that survive a crash, reads with a limit, and locks between processes.
 //!
 //! After a crash or a power cut, a file that [`NewFile`] replaces is either the old or the new one, complete. The
 //! system releases a [`FileLock`] when the process ends, however it ends.
 
 mod clutter;
+mod read;
 mod watched;
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
@@ -14,13 +15,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use tally_primitives::params::Params;
-use tally_primitives::text;
 
 use crate::system::{
     DirBuilderExt, OpenOptionsExt, close_to_others, inherit_owner, is_locked, replace_file, sync_directory, when_free,
 };
 
 pub use clutter::{is_clutter, list_directory, remove_empty_directory};
+#[doc(hidden)]
+pub use read::{MAX_SMALL_BYTES, read, read_input, read_rest, read_text};
 pub use watched::WatchedFile;
 
 /// Digits in the name of a temporary file: `savings.0123456789abcdef.tmp`.
@@ -173,11 +175,7 @@ pub fn replace_among_others(path: &Path, content: &[u8], readers: Readers) -> io
 /// Windows it keeps readers out. So this waits for it.
 #[doc(hidden)]
 pub fn read_replaced(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
-    when_free(|| {
-        let mut bytes = Vec::new();
-        text::read_limited(File::open(path)?, max_bytes, &mut bytes)?;
-        Ok(bytes)
-    })
+    when_free(|| read(path, max_bytes))
 }
 
 /// The text of a small private file that several processes may make at the same time: they all get the same one. Writes
@@ -229,11 +227,9 @@ pub fn networks_beside(path: &Path) -> impl Iterator<Item = (String, Params)> + 
     let entries = list_directory(directory_of(path)).into_iter().flatten().map(|entry| entry.path());
     let alike: Vec<PathBuf> = entries.filter(|other| other.extension() == path.extension()).collect();
     alike.into_iter().take(MAX_BESIDE).filter_map(|path| {
-        let mut bytes = Vec::new();
         // Opening a pipe would wait for its other end.
-        let file = path.is_file().then(|| File::open(&path).ok())??;
-        text::read_limited(file, MAX_BESIDE_BYTES, &mut bytes).ok()?;
-        let params = Params::from_toml(&text::decode(&bytes).ok()?).ok()?;
+        let text = path.is_file().then(|| read_text(&path, MAX_BESIDE_BYTES).ok())??;
+        let params = Params::from_toml(&text).ok()?;
         Some((path.display().to_string(), params))
     })
 }

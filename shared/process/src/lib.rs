@@ -13,7 +13,7 @@
 //! | [`home`] | `~` in paths, and the usual directory of a local testnet |
 //! | [`system`] | what Unix and Windows do differently |
 //! | `secrets` | asks for passwords (feature `secrets`) |
-//! | [`files`] | replaces files in one step, and locks them |
+//! | [`files`] | reads files up to a limit, replaces them in one step, and locks them |
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`table`] | aligned columns of text |

@@ -8,6 +8,10 @@ use tally_primitives::params::changed_sign;
 
 use crate::spelling::nearest;
 
+/// The largest configuration file, in bytes.
+#[doc(hidden)]
+pub const MAX_FILE_BYTES: u64 = 1 << 20;
+
 /// A mistake in a configuration file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use tally_primitives::address::Address;
-use tally_primitives::names::{Name, Names};
+use tally_primitives::names::{self, Name, Names};
 use tally_primitives::owners::Owners;
-use tally_primitives::{params, text};
+use tally_primitives::text;
 
-use crate::files::{is_held, list_directory, read_replaced};
+use crate::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replaced};
 use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
 use crate::system::{is_own, may_be_running};
 use crate::{arguments, shell};
@@ -203,7 +203,8 @@ impl LocalTestnet {
 
     /// Its people and their addresses; nobody if the file is missing or damaged.
     pub fn people(&self) -> Names {
-        read_text(&self.dir.join(NAMES_FILE)).and_then(|text| Names::from_toml(&text).ok()).unwrap_or_default()
+        let text = read_text(&self.dir.join(NAMES_FILE), names::MAX_FILE_BYTES);
+        text.and_then(|text| Names::from_toml(&text).ok()).unwrap_or_default()
     }
 
     /// Its people with all addresses that their wallets list.
@@ -261,7 +262,7 @@ impl LocalTestnet {
     fn node(&self, number: u8) -> Option<LocalNode> {
         let name = format!("node-{number}");
         let dir = self.dir.join(&name);
-        let file: NodeFile = serde_json::from_str(&read_text(&dir.join("node.json"))?).ok()?;
+        let file: NodeFile = serde_json::from_str(&read_text(&dir.join("node.json"), MAX_SMALL_BYTES)?).ok()?;
 
         // A killed node leaves its file behind.
         may_be_running(file.pid).then(|| LocalNode { name, rpc: file.url(), cookie: dir.join(".cookie"), dir })
@@ -284,10 +285,10 @@ impl NodeFile {
     }
 }
 
-fn read_text(path: &Path) -> Option<String> {
+fn read_text(path: &Path, max_bytes: u64) -> Option<String> {
     // Opening a pipe would wait for its other end.
-    let bytes = path.is_file().then(|| read_replaced(path, params::MAX_FILE_BYTES as u64))?.ok()?;
-    text::decode(&bytes).ok()
+    let mut bytes = path.is_file().then(|| read_replaced(path, max_bytes))?.ok()?;
+    text::decode_in_place(&mut bytes).ok()
 }
 
 #[cfg(test)]

@@ -1,12 +1,11 @@
 //! The node that a user runs on this machine, as a wallet and a miner find it.
 
-use std::fs::File;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tally_primitives::text;
 use tally_process::home::expand;
+use tally_process::{files, node_settings};
 
 use crate::auth::COOKIE_FILE;
 use crate::client::Auth;
@@ -14,9 +13,6 @@ use crate::node_file::NodeFile;
 
 /// A node of this machine accepts a connection at once.
 const CONNECT_LIMIT: Duration = Duration::from_millis(500);
-
-/// A node refuses a larger configuration file.
-const MAX_SETTINGS_BYTES: u64 = 1 << 20;
 
 /// This machine's own node, or where it would run: its default data directory says where it answers, and how to be let
 /// in.
@@ -29,7 +25,7 @@ pub struct OwnNode {
 impl OwnNode {
     /// The configuration in the default data directory `usual` may name another one.
     pub fn below(usual: &Path) -> OwnNode {
-        let settings = read_text(&usual.join("node.toml"));
+        let settings = files::read_text(&usual.join("node.toml"), node_settings::MAX_FILE_BYTES).ok();
         let settings: toml::Table = settings.and_then(|text| text.parse().ok()).unwrap_or_default();
         let moved = settings.get("data-dir").and_then(|directory| directory.as_str());
         let moved = moved.map(|directory| usual.join(expand(Path::new(directory))));
@@ -54,12 +50,6 @@ impl OwnNode {
         let account = setting("rpc-user").zip(setting("rpc-password"));
         Auth::of_node_in(&self.directory, account.filter(|_| self.url().as_deref() == Some(url)))
     }
-}
-
-fn read_text(path: &Path) -> Option<String> {
-    let mut bytes = Vec::new();
-    text::read_limited(File::open(path).ok()?, MAX_SETTINGS_BYTES, &mut bytes).ok()?;
-    text::decode(&bytes).ok()
 }
 
 #[cfg(test)]

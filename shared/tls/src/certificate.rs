@@ -1,7 +1,6 @@
 //! Certificates with their keys, in PEM files.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -226,10 +225,7 @@ fn find_flaw(certificate: &CertificateDer<'_>) -> Option<&'static str> {
 }
 
 fn read(path: &Path, max_bytes: u64) -> Result<Vec<u8>, CertificateError> {
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| text::read_limited(file, max_bytes, &mut bytes));
-    read.map_err(|source| CertificateError::Unreadable { path: path.to_owned(), source })?;
-    Ok(bytes)
+    files::read(path, max_bytes).map_err(|source| CertificateError::Unreadable { path: path.to_owned(), source })
 }
 
 fn write(path: &Path, text: &str, readers: Readers) -> Result<(), CertificateError> {

@@ -3,7 +3,7 @@
 //! People write such lines, too, and copy the fingerprint from `openssl` or a browser. If a line cannot be read that may be
 //! for a server, the server must not count as new: then a stranger's certificate would be remembered in its place.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -99,12 +99,10 @@ impl KnownServers {
 
     /// Empty if there is no file. A link that leads nowhere is an error: perhaps a disk is missing.
     fn read(&self) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::new();
-        match File::open(&self.path) {
-            Err(error) if error.kind() == ErrorKind::NotFound && !self.path.is_symlink() => {}
-            file => text::read_limited(file?, MAX_BYTES, &mut bytes)?,
+        match files::read(&self.path, MAX_BYTES) {
+            Err(error) if error.kind() == ErrorKind::NotFound && !self.path.is_symlink() => Ok(Vec::new()),
+            bytes => bytes,
         }
-        Ok(bytes)
     }
 }
 

@@ -12,6 +12,7 @@ mod edits;
 mod examiner;
 mod hostile;
 mod labs;
+mod limits;
 mod manual;
 mod network;
 mod play;

@@ -8,7 +8,7 @@ mod log;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use chacha20poly1305::XNonce;
@@ -19,7 +19,7 @@ use tally_primitives::address::AddressPrefix;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, Txid, tagged_hash};
 use tally_primitives::transaction::Transaction;
-use tally_process::files::beside;
+use tally_process::files::{beside, read_rest};
 
 use self::log::{Log, MARK, MAX_BYTES};
 use super::replace::{check_place, open_regular, skip_mark};
@@ -216,11 +216,8 @@ impl Contents {
 
     /// Earlier versions sealed everything as one message, with the nonce at the end.
     fn read_old(file: &mut File, key: &[u8; 32]) -> Option<Contents> {
-        if file.metadata().ok()?.len() > MAX_BYTES {
-            return None;
-        }
         let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).ok()?;
+        read_rest(file, MAX_BYTES, &mut bytes).ok()?;
         let nonce = XNonce::from(*bytes.last_chunk::<NONCE_SIZE>()?);
         bytes.truncate(bytes.len() - NONCE_SIZE);
         cipher(key).decrypt_in_place(&nonce, b"", &mut bytes).ok()?;

@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 
 use tally_primitives::params::{MAX_FILE_BYTES, Params, ParamsError};
 use tally_primitives::twins;
-use tally_process::files::networks_beside;
+use tally_process::files::{networks_beside, read_text};
 use tally_process::home::expand;
 
-use super::replace::read_text;
 use super::wallet_file::Mark;
 
 #[derive(Debug, thiserror::Error)]
@@ -18,20 +17,13 @@ pub enum NetworkError {
     Unknown { name: String, path: PathBuf },
     #[error("cannot read the network file {}: {source}", path.display())]
     Unreadable { path: PathBuf, source: io::Error },
-    #[error("{}: {}", path.display(), without_excerpt(&source.to_string()))]
+    #[error("{}: {source}", path.display())]
     Invalid { path: PathBuf, source: ParamsError },
     #[error(
         "the wallet is for {} (addresses begin with '{}'), not for {network} ('{prefix}')",
         mark.network, mark.address_prefix
     )]
     WrongWallet { mark: Mark, network: String, prefix: String },
-}
-
-/// An error of the TOML parser without the line that it quotes: `2 | name = …`. That line may be as long as the file.
-fn without_excerpt(text: &str) -> String {
-    let is_excerpt =
-        |line: &&str| line.trim_start_matches(|sign: char| sign == ' ' || sign.is_ascii_digit()).starts_with('|');
-    text.lines().filter(|line| !is_excerpt(line)).collect::<Vec<_>>().join(": ")
 }
 
 /// The built-in network `name`, or the one in the network file `name` (relative to `directory`).

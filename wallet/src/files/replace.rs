@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tally_primitives::text;
 use tally_process::files::{self, LockError, NewFile, beside, open_lock_file_of, sync_name};
+use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 
 use super::failpoint;
@@ -72,19 +73,26 @@ fn follow_link(path: &Path) -> Result<PathBuf, FileError> {
     }
 }
 
-/// Room for the usual file: a text that grows is moved in memory, and leaves copies of the secret behind.
+/// Room for what usually comes through a pipe: a text that grows is moved in memory, and leaves copies of the secret behind.
 const USUAL_BYTES: usize = 16 << 10;
 
-/// The text of a file with at most `max_bytes`, in any encoding that editors save.
+/// [`files::read_text`] for a file that may have a secret.
 pub fn read_text(path: &Path, max_bytes: u64) -> io::Result<Zeroizing<String>> {
-    Ok(Zeroizing::new(text::decode(&read_limited(File::open(path)?, max_bytes)?)?))
+    let mut bytes = read_secret(&File::open(path)?, max_bytes)?;
+    Ok(Zeroizing::new(text::decode_in_place(&mut bytes)?))
 }
 
-/// Everything in `input`, or an error if that is more than `max_bytes`. People name these files, and a wrong name may lead to a film, or to a device
-/// like `/dev/zero` that never ends.
-pub fn read_limited(input: impl Read, max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>> {
-    let mut bytes: Zeroizing<Vec<u8>> = Zeroizing::new(Vec::with_capacity(USUAL_BYTES));
-    text::read_limited(input, max_bytes, &mut bytes)?;
+/// The rest of a file, in memory that is erased afterwards.
+pub fn read_secret(file: &File, max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>> {
+    let mut bytes = Zeroizing::new(Vec::with_capacity(USUAL_BYTES));
+    files::read_rest(file, max_bytes, &mut bytes)?;
+    Ok(bytes)
+}
+
+/// The same for standard input.
+pub fn read_secret_input(max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>> {
+    let mut bytes = Zeroizing::new(Vec::with_capacity(USUAL_BYTES));
+    text::read_limited(unbuffered_input()?, max_bytes, &mut bytes)?;
     Ok(bytes)
 }
 

@@ -432,10 +432,10 @@ impl Envelope {
         let file = File::open(path).map_err(FileError::io("open", path))?;
         let corrupt = |problem: String| FileError::Corrupt { path: path.to_owned(), problem };
         let bytes = SecretBytes::read(file, MAX_FILE_BYTES).map_err(|error| match error.kind() {
-            io::ErrorKind::FileTooLarge => corrupt("it is far too large".to_owned()),
+            io::ErrorKind::FileTooLarge => corrupt(error.to_string()),
             _ => FileError::io("read", path)(error),
         })?;
-        let Parts { frame: text, contents } = Parts::of(&bytes).map_err(|_| corrupt("it is not text".to_owned()))?;
+        let Parts { frame: text, contents } = Parts::of(&bytes).map_err(corrupt)?;
 
         let kind: FormatVersion = serde_json::from_str(&text).map_err(|error| corrupt(not_readable(&error)))?;
         if kind.format != FORMAT {

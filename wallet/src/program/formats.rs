@@ -7,11 +7,10 @@ use std::path::{Path, PathBuf};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use tally_primitives::text::{self, BYTE_ORDER_MARK};
-use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 
 use super::Notices;
-use crate::files::replace::read_limited;
+use crate::files::replace::{read_secret, read_secret_input};
 
 pub use super::table::render;
 
@@ -44,8 +43,8 @@ const MAX_SECRET_BYTES: u64 = 1 << 20;
 /// The text of a file with at most `max_bytes`; `-` is standard input.
 pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, UnreadableFile> {
     let bytes = match path == Path::new("-") {
-        true => unbuffered_input().and_then(|input| read_limited(input, max_bytes)),
-        false => File::open(path).and_then(|file| read_limited(file, max_bytes)),
+        true => read_secret_input(max_bytes),
+        false => File::open(path).and_then(|file| read_secret(&file, max_bytes)),
     };
     decode(path, bytes)
 }
@@ -62,7 +61,7 @@ pub fn read_pasted(argument: &str, max_bytes: u64) -> Result<String, UnreadableF
 /// The first line of a file that holds a secret, with the spaces and the byte order mark around it: an earlier version may have taken them for a
 /// part of the secret. [`crate::keys::words`] removes them.
 pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, UnreadableFile> {
-    let bytes = File::open(path).and_then(|file| read_limited(file, MAX_SECRET_BYTES));
+    let bytes = File::open(path).and_then(|file| read_secret(&file, MAX_SECRET_BYTES));
     let is_marked = bytes.as_ref().is_ok_and(|bytes| bytes.starts_with("\u{feff}".as_bytes()));
     let text = decode(path, bytes)?;
     let line = text.lines().next().unwrap_or_default();
@@ -79,7 +78,7 @@ pub fn first_line(path: &Path, notices: &Notices) -> Result<Zeroizing<String>, U
 
 fn decode(path: &Path, bytes: io::Result<Zeroizing<Vec<u8>>>) -> Result<Zeroizing<String>, UnreadableFile> {
     bytes
-        .and_then(|bytes| Ok(Zeroizing::new(text::decode(&bytes)?)))
+        .and_then(|mut bytes| Ok(Zeroizing::new(text::decode_in_place(&mut bytes)?)))
         .map_err(|source| UnreadableFile { path: path.to_owned(), source })
 }
 

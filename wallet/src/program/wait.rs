@@ -10,12 +10,12 @@ use tally_primitives::hash::Txid;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::one_line;
 use tally_primitives::units::Height;
+use tally_process::files::read_text;
 use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::fate::{Rival, TransactionFate};
 
 use super::Notices;
-use crate::files::replace::read_text;
 
 /// The pause between looks grows with the time waited: a testnet answers quickly, and a public node is not flooded.
 const MIN_PAUSE: Duration = Duration::from_millis(100);

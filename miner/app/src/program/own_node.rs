@@ -1,11 +1,10 @@
 //! `miner run --network testnet`: the node that the user runs on this machine.
 
 use std::env;
-use std::fs::File;
 use std::path::Path;
 
 use tally_primitives::params::{MAX_FILE_BYTES, Params};
-use tally_primitives::text;
+use tally_process::files;
 use tally_process::home::expand;
 use tally_rpc::client::Auth;
 
@@ -42,12 +41,6 @@ fn read_network(name: &str) -> Result<Params, String> {
         return Ok(params);
     }
 
-    let mut bytes = Vec::new();
-    File::open(expand(Path::new(name)))
-        .and_then(|file| text::read_limited(file, MAX_FILE_BYTES as u64, &mut bytes))
-        .map_err(|error| error.to_string())?;
-
-    let text = text::decode(&bytes).map_err(|error| error.to_string())?;
-    // The parser's later lines quote the file.
-    Params::from_toml(&text).map_err(|error| error.to_string().lines().next().unwrap_or_default().to_owned())
+    let text = files::read_text(&expand(Path::new(name)), MAX_FILE_BYTES as u64).map_err(|error| error.to_string())?;
+    Params::from_toml(&text).map_err(|error| error.to_string())
 }

@@ -17,7 +17,7 @@ use tally_tls::certificate::CertificateFiles;
 use super::config::Location;
 use super::config::settings::LocationArgs;
 use super::{print, print_text};
-use crate::machine::{self, CommandError, Result, clock, random_bytes};
+use crate::machine::{CommandError, Result, clock, random_bytes};
 use crate::rpc::access::accounts::Account;
 use crate::store::directory::{act_as_owner, belongs_to_node};
 
@@ -84,7 +84,7 @@ fn make_user_with_certificate(args: &UserArgs, path: &Path) -> Result<()> {
 }
 
 /// Far longer than any password.
-const MAX_INPUT_BYTES: usize = 64 << 10;
+const MAX_INPUT_BYTES: u64 = 64 << 10;
 
 fn ask_password() -> Result<String> {
     let password = if io::stdin().is_terminal() {
@@ -104,7 +104,7 @@ fn ask_password() -> Result<String> {
 }
 
 fn text_of_input() -> Result<String> {
-    let bytes = machine::read_from(io::stdin().lock(), MAX_INPUT_BYTES).map_err(unreadable)?;
+    let bytes = files::read_input(MAX_INPUT_BYTES).map_err(unreadable)?;
     text::decode(&bytes).map_err(|error| unreadable(error.into()))
 }
 
@@ -193,7 +193,7 @@ fn describe(claims: &Claims) -> String {
 fn explain(file: &Path, key: &Path) -> Result<()> {
     let text = match file == Path::new("-") {
         true => text_of_input()?,
-        false => machine::read_text(file, MAX_INPUT_BYTES)
+        false => files::read_text(file, MAX_INPUT_BYTES)
             .map_err(|error| CommandError::usage(format!("cannot read {}: {error}", file.display())))?,
     };
     let token = token::find(&text).map_err(CommandError::usage)?;

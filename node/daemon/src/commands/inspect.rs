@@ -2,7 +2,9 @@
 //! no node, network or disk.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufWriter, ErrorKind, Write};
+use std::fmt::Display;
+use std::fs::{File, Metadata};
+use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
@@ -21,12 +23,13 @@ use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::text::{self, hex_digits};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_process::files;
 use tally_wire::frame::{self, HEADER_BYTES};
 use tally_wire::limits::MAX_PAYLOAD_BYTES;
 use tally_wire::{Decoder, Message, encode_frame};
 
 use super::print_json;
-use crate::machine::{self, CommandError, Result};
+use crate::machine::{CommandError, Result};
 
 #[derive(Debug, Subcommand)]
 pub enum InspectCommand {
@@ -213,9 +216,9 @@ fn read_frame(frame: &[u8], fields: &mut Vec<Field>) -> Result<()> {
 }
 
 fn read_input(max_bytes: usize) -> Result<String> {
-    let read = machine::read_from(io::stdin().lock(), max_bytes);
-    read.and_then(|bytes| Ok(text::decode(&bytes)?))
-        .map_err(|error| CommandError::usage(format!("cannot read standard input: {error}")))
+    let read = files::read_input(max_bytes as u64);
+    read.and_then(|mut bytes| Ok(text::decode_in_place(&mut bytes)?))
+        .map_err(|error| unreadable("standard input", &error))
 }
 
 #[derive(Debug, Serialize)]
@@ -407,28 +410,72 @@ struct Sums {
 
 /// Reads headers from a file or from standard input. It prints nothing unless the whole input consists of headers.
 fn inspect_headers(file: &Path) -> Result<()> {
-    let (name, content) = match file == Path::new("-") {
-        true => ("standard input".to_owned(), machine::read_from(io::stdin().lock(), MAX_LIST_BYTES)),
-        false => (file.display().to_string(), machine::read_limited(file, MAX_LIST_BYTES)),
+    let is_input = file == Path::new("-");
+    let name = if is_input { "standard input".to_owned() } else { file.display().to_string() };
+
+    let content = if is_input {
+        read_list(io::stdin().lock(), None, &name)?
+    } else {
+        let length = file.metadata().ok().filter(Metadata::is_file).map(|metadata| metadata.len());
+        read_list(File::open(file).map_err(|error| unreadable(&name, &error))?, length, &name)?
     };
-    let content = content.map_err(|error| CommandError::usage(format!("cannot read {name}: {error}")))?;
     let bytes = raw(content, &name)?;
+
     let (headers, rest) = bytes.as_chunks::<{ Header::SIZE }>();
     if !rest.is_empty() {
-        let size = Header::SIZE;
-        return Err(CommandError::usage(format!("{name} ends within a header: headers have {size} bytes each")));
+        return Err(ends_within_header(&name));
     }
     list(headers, BufWriter::new(io::stdout().lock()))
 }
 
-/// The headers as bytes. Raw headers can look like UTF-16, but not like ASCII: that must be hex, or it is another file.
-fn raw(content: Vec<u8>, name: &str) -> Result<Vec<u8>> {
-    match text::decode(&content) {
-        Ok(text) if text.is_ascii() => encode::from_hex(&hex_digits(&text)).map_err(|error| {
-            CommandError::usage(format!("{name} has no headers in it, neither raw nor in hex: {error}"))
-        }),
-        _ => Ok(content),
+/// Looks at the start first, so that a long wrong file does not fill the memory. A pipe has no `length`.
+fn read_list(mut source: impl Read, length: Option<u64>, name: &str) -> Result<Vec<u8>> {
+    const START_BYTES: u64 = 4096;
+
+    let max_bytes = MAX_LIST_BYTES as u64;
+    if length.is_some_and(|length| length > max_bytes) {
+        return Err(unreadable(name, &text::too_large(max_bytes)));
     }
+
+    let mut start = Vec::new();
+    source.by_ref().take(START_BYTES).read_to_end(&mut start).map_err(|error| unreadable(name, &error))?;
+    match hex_in(&start).map(|digits| digits.chars().find(|sign| !sign.is_ascii_hexdigit())) {
+        Some(Some(sign)) => return Err(no_headers(name, format_args!("{sign:?} is not a hex digit"))),
+        None if length.is_some_and(|length| !length.is_multiple_of(Header::SIZE as u64)) => {
+            return Err(ends_within_header(name));
+        }
+        _ => {}
+    }
+
+    let mut content = Vec::new();
+    text::read_limited(start.as_slice().chain(source), max_bytes, &mut content)
+        .map_err(|error| unreadable(name, &error))?;
+    Ok(content)
+}
+
+/// The headers as bytes.
+fn raw(content: Vec<u8>, name: &str) -> Result<Vec<u8>> {
+    match hex_in(&content) {
+        Some(digits) => encode::from_hex(&digits).map_err(|error| no_headers(name, error)),
+        None => Ok(content),
+    }
+}
+
+/// Raw headers can look like UTF-16, but not like ASCII: that must be hex, or it is another file.
+fn hex_in(content: &[u8]) -> Option<String> {
+    text::decode(content).ok().filter(|text| text.is_ascii()).map(|text| hex_digits(&text))
+}
+
+fn unreadable(name: &str, error: &io::Error) -> CommandError {
+    CommandError::usage(format!("cannot read {name}: {error}"))
+}
+
+fn no_headers(name: &str, problem: impl Display) -> CommandError {
+    CommandError::usage(format!("{name} has no headers in it, neither raw nor in hex: {problem}"))
+}
+
+fn ends_within_header(name: &str) -> CommandError {
+    CommandError::usage(format!("{name} ends within a header: headers have {} bytes each", Header::SIZE))
 }
 
 fn list(headers: &[[u8; Header::SIZE]], mut output: impl Write) -> Result<()> {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use tally_primitives::human::ShortId;
 use tally_primitives::params::Params;
 use tally_primitives::printable;
-use tally_process::files::is_held;
+use tally_process::files::{MAX_SMALL_BYTES, is_held, read_text};
 use tally_process::lines;
 use tally_process::server::rpc_url;
 use tally_process::shell;
@@ -178,7 +178,7 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
 /// A node locks its directory first, and writes its file when it is ready. Until then, the file may be a killed node's.
 fn is_starting(data_dir: &Path) -> bool {
     let lock = data_dir.join(testnet::NODE_LOCK_FILE);
-    let holder = std::fs::read_to_string(&lock).ok().and_then(|text| text.trim().parse::<u32>().ok());
+    let holder = read_text(&lock, MAX_SMALL_BYTES).ok().and_then(|text| text.trim().parse::<u32>().ok());
     let is_ready = NodeFile::read(data_dir).is_some_and(|file| holder.is_none_or(|pid| pid == file.pid));
     !is_ready && is_held(&lock)
 }

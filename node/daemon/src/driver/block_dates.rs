@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use tally_node_core::chain::Chain;
 use tally_primitives::clocks::{BlockTime, Step};
 use tally_primitives::units::Height;
-use tally_process::files::{NewFile, Readers};
+use tally_process::files::{self, NewFile, Readers};
 
-use crate::machine::{self, clock};
+use crate::machine::clock;
 use crate::store::directory::SECOND_DIRECTORY;
 
 const FILE: &str = "block-dates.json";
-const MAX_FILE_BYTES: usize = 64 << 10;
+const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// A node that gets more blocks at once is fetching old ones.
 const MAX_NEW_BLOCKS: u32 = 100;
@@ -33,7 +33,7 @@ impl BlockDates {
 
         // If the file is missing or damaged, earlier blocks are dated by their headers.
         let file = directory.join(FILE);
-        let text = machine::read_text(&file, MAX_FILE_BYTES).unwrap_or_default();
+        let text = files::read_text(&file, MAX_FILE_BYTES).unwrap_or_default();
         clock::set_steps(serde_json::from_str(&text).unwrap_or_default());
 
         Some(BlockDates { file, height: chain.tip().height })

@@ -23,8 +23,7 @@ use tally_node_core::node::peers::bans::Ban;
 use tally_node_core::stratum::limits::MAX_CONNECTIONS as STRATUM_CONNECTIONS;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::printable::one_line;
-use tally_primitives::text;
-use tally_process::files::{NewFile, Readers};
+use tally_process::files::{self, MAX_SMALL_BYTES, NewFile, Readers};
 use tally_process::system::{FAULTS_OF_DATA, raise_open_files};
 use tally_rpc::auth::{COOKIE_FILE, COOKIE_USER};
 
@@ -44,21 +43,8 @@ pub const BANS_FILE: &str = "bans.json";
 
 pub const ADDRESSES_FILE: &str = "peers.dat";
 
-/// Reads a file that somebody named, up to a limit: a wrong name may lead to a disk image, or to a device without an end.
-pub fn read_limited(path: &Path, max_bytes: usize) -> io::Result<Vec<u8>> {
-    read_from(File::open(path)?, max_bytes)
-}
-
-/// Reads the text of such a file, in any of the usual encodings.
-pub fn read_text(path: &Path, max_bytes: usize) -> io::Result<String> {
-    Ok(text::decode(&read_limited(path, max_bytes)?)?)
-}
-
-pub fn read_from(source: impl Read, max_bytes: usize) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    text::read_limited(source, max_bytes as u64, &mut bytes)?;
-    Ok(bytes)
-}
+/// The most bytes of a file with a checksum. The longest is the list of bans, which has 1.4 MB when it is full.
+const MAX_CHECKED_BYTES: u64 = 16 << 20;
 
 /// Whether the system refuses, so that the data may be sound.
 pub(crate) fn is_refusal(error: &io::Error) -> bool {
@@ -277,7 +263,7 @@ pub fn open_checked(bytes: &[u8]) -> Opened {
 /// If it cannot be written, that is only logged.
 pub fn read_checked(directory: &Path, name: &str, accept: &dyn Fn(&str) -> bool) -> io::Result<Option<String>> {
     let path = directory.join(name);
-    let opened = open_checked(&std::fs::read(&path)?);
+    let opened = open_checked(&files::read(&path, MAX_CHECKED_BYTES)?);
     let text = match opened {
         Opened::Good(text) => return Ok(Some(text)),
         Opened::Repaired(text) => {
@@ -362,7 +348,7 @@ fn read_file<T, E: Display>(
     max_bytes: usize,
     decode: impl FnOnce(&[u8]) -> Result<T, E>,
 ) -> io::Result<Option<T>> {
-    let reason = match read_limited(path, max_bytes) {
+    let reason = match files::read(path, max_bytes as u64) {
         Ok(bytes) => match decode(&bytes) {
             Ok(content) => return Ok(Some(content)),
             Err(error) => error.to_string(),
@@ -387,11 +373,14 @@ fn read_bans(directory: &Path) -> io::Result<Vec<Ban>> {
         Ok(text) => text,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) if is_refusal(&error) => return Err(report_refusal(&path, "the list of bans", error)),
-        Err(_) => None,
+        Err(error) => {
+            tracing::warn!(path = %path.display(), %error, "ignoring the list of bans");
+            return Ok(Vec::new());
+        }
     };
     // Somebody may have edited the list, and left the old checksum below it.
     let edited = || {
-        let text = text::decode(&fs::read(&path).ok()?).ok()?;
+        let text = files::read_text(&path, MAX_CHECKED_BYTES).ok()?;
         let bans = bans_of(text.split(LABEL).next()?).ok()?;
         tracing::warn!(path = %path.display(), "the list of bans was edited or is damaged: check it with `listbanned`");
         Some(bans)
@@ -478,7 +467,7 @@ pub fn warn_if_address_space_is_limited() {
     }
 
     // Only Linux has this file, and glibc.
-    let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
+    let limits = files::read_text(Path::new("/proc/self/limits"), MAX_SMALL_BYTES).unwrap_or_default();
     let limit = limits.lines().find_map(|line| line.strip_prefix("Max address space")?.split_whitespace().next());
     if let Some(bytes) = limit.and_then(|limit| limit.parse::<u64>().ok()) {
         tracing::warn!(

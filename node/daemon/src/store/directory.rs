@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
 use tally_process::disks;
-use tally_process::files::{self, FileLock, create_directory, is_lock_file, list_directory, open_lock_file};
+use tally_process::files::{
+    self, FileLock, MAX_SMALL_BYTES, create_directory, is_lock_file, list_directory, open_lock_file,
+};
 use tally_process::system::{OtherUser, close_to_others, close_tree_to_others, command_to_close, rights_of_others};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::node_file::NODE_FILE;
@@ -172,7 +174,7 @@ pub fn delete_index(config: &StoreConfig, engine: Option<Engine>) -> Result<(), 
 }
 
 pub fn read_if_there(path: &Path) -> Result<Option<String>, OpenError> {
-    match fs::read(path) {
+    match files::read(path, MAX_SMALL_BYTES) {
         Ok(text) => Ok(Some(String::from_utf8_lossy(&text).into_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(source) => Err(OpenError::Io { action: "read", path: path.to_owned(), source }),
@@ -240,7 +242,7 @@ pub fn refuse_foreign_files(directory: &Path) -> Result<(), OpenError> {
 
 /// The chain that a data directory belongs to, if its genesis file says that.
 pub fn genesis_in(directory: &Path) -> Option<BlockHash> {
-    fs::read_to_string(directory.join(GENESIS_FILE)).ok()?.trim().parse().ok()
+    files::read_text(&directory.join(GENESIS_FILE), MAX_SMALL_BYTES).ok()?.trim().parse().ok()
 }
 
 /// Whether a directory belongs to a node. One sign is enough, because the others may be damaged or deleted: the genesis
@@ -265,7 +267,7 @@ fn has_sign_of_index(index: &Path) -> bool {
 /// The text of a small file; empty if it is missing or damaged.
 fn text_of(directory: &Path, name: &str) -> Result<String, OpenError> {
     let path = directory.join(name);
-    match fs::read_to_string(&path) {
+    match files::read_text(&path, MAX_SMALL_BYTES) {
         Err(source) if is_refusal(&source) => Err(OpenError::Io { action: "read", path, source }),
         text => Ok(text.unwrap_or_default()),
     }
@@ -278,7 +280,7 @@ fn holds_something(path: &Path) -> bool {
         return !entries.is_empty();
     }
     let is_lock = path.ends_with(LOCK_FILE) && is_lock_file(path);
-    path.exists() && !is_lock && !fs::read(path).is_ok_and(|content| content.is_empty())
+    !is_lock && path.metadata().is_ok_and(|found| found.is_dir() || found.len() > 0)
 }
 
 const WAIT_LIMIT: Duration = Duration::from_secs(1);

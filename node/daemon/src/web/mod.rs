@@ -10,7 +10,7 @@ mod parts;
 
 use std::fmt::{Display, Write};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -23,6 +23,7 @@ use serde::Serialize;
 use tally_node_core::chain::store::CoinStats;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
+use tally_process::files::{MAX_SMALL_BYTES, read_text};
 use tally_rpc::token::TokenError;
 use tally_web::door::{Door, Porter};
 use tally_web::listener::Limited;
@@ -173,7 +174,7 @@ fn write_store(to: &mut Exposition, bytes: u64, coins: CoinStats) {
 
 /// Memory of the process; only on Linux.
 fn resident_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let status = read_text(Path::new("/proc/self/status"), MAX_SMALL_BYTES).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
     let kilobytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
     kilobytes.checked_mul(1024)

@@ -1,6 +1,6 @@
 use std::io::{self, Read};
 
-use super::{TextError, decode, hex_digits, joined, read_limited};
+use super::{TextError, decode, decode_in_place, hex_digits, joined, read_limited};
 
 const TEXT: &str = "first = \"Zoë 🦀\"\n\n  second line \nthird\n";
 
@@ -59,4 +59,21 @@ fn a_source_without_an_end_is_refused() {
     bytes.clear();
     read_limited(io::repeat(b'x').take(1000), 1000, &mut bytes).unwrap();
     assert_eq!(bytes, [b'x'; 1000]);
+
+    let mut bytes = Vec::new();
+    assert!(read_limited(io::repeat(b'x'), 1 << 16, &mut bytes).is_err());
+    assert_eq!(bytes.capacity(), (1 << 16) + 1);
+}
+
+#[test]
+fn decoding_in_place_gives_the_same_text() {
+    let utf16: Vec<u8> = "\u{feff}Zoë\r\n\rb".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for bytes in ["\u{feff}Zoë\r\n\rb".as_bytes(), "Zoë\n\nb".as_bytes(), &utf16] {
+        assert_eq!(decode_in_place(&mut bytes.to_vec()).unwrap(), "Zoë\n\nb");
+    }
+
+    // The caller may have to erase them.
+    let mut refused = b"secret\0".to_vec();
+    assert_eq!(decode_in_place(&mut refused), Err(TextError::NotText));
+    assert_eq!(refused, b"secret\0");
 }

@@ -164,6 +164,42 @@ fn malformed_network_files_are_refused() {
     }
 }
 
+fn with_allocations(count: u32) -> Params {
+    let allocation = |number: u32| {
+        let mut lock = [0; 32];
+        lock[..4].copy_from_slice(&number.to_le_bytes());
+        let address = Address::new(Params::devnet().address_prefix, LockHash::from_bytes(lock));
+        Allocation { address, value: Amount::ONE_TALLY }
+    };
+    Params { allocations: (0..count).map(allocation).collect(), ..Params::devnet() }
+}
+
+#[test]
+fn allocations_and_comments_may_make_a_file_long() {
+    let params = with_allocations(20_000);
+    assert_eq!(Params::from_toml(&params.to_toml()), Ok(params));
+
+    let commented = "# a, b = [c]\n".repeat(50_000) + &Params::devnet().to_toml();
+    assert_eq!(Params::from_toml(&commented), Ok(Params::devnet()));
+}
+
+#[test]
+fn a_mistake_in_a_long_file_has_its_line() {
+    let text = with_allocations(6_000).to_toml() + "[[allocations]]\naddress = 5\n";
+    let error = Params::from_toml(&text).unwrap_err().to_string();
+    assert!(error.contains(&format!("line {}: address: invalid type", text.lines().count())), "{error}");
+}
+
+#[test]
+fn long_wrong_files_never_reach_the_parser() {
+    let table = "1,2,3,4,5,6,7,8\n".repeat(100_000);
+    let reason = |text: &str| Params::from_toml(text).unwrap_err().to_string();
+
+    assert_eq!(reason(&table), "not a network file: missing field 'genesis_time'");
+    assert!(reason(&(Params::devnet().to_toml() + &table)).contains("too much that is not an allocation"));
+    assert!(reason(&format!("{} = 1", "x".repeat(400_000))).len() < 1_000, "only the start is quoted");
+}
+
 /// Everything differs that people think of when they copy a network file, and the genesis block does not.
 #[test]
 fn networks_with_one_genesis_block_are_twins() {

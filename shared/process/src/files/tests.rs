@@ -1,6 +1,6 @@
 use std::cell::Cell;
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{Seek, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -198,4 +198,28 @@ fn a_backup_keeps_its_directory() {
     fs::remove_file(backup).unwrap();
     super::remove_empty_directory(directory.path()).unwrap();
     assert!(!directory.path().exists());
+}
+
+#[test]
+fn a_read_names_its_limit() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("file");
+    fs::write(&path, "one\r\ntwo").unwrap();
+
+    assert_eq!(super::read_text(&path, 8).unwrap(), "one\ntwo");
+    for file in [&path, Path::new("/dev/zero")] {
+        assert_eq!(super::read(file, 7).unwrap_err().to_string(), "it has more than 7 bytes");
+    }
+}
+
+#[test]
+fn a_long_file_is_refused_without_reading() {
+    let mut file = tempfile::tempfile().unwrap();
+    file.write_all(b"start").unwrap();
+    file.set_len(1 << 20).unwrap();
+    file.rewind().unwrap();
+
+    let mut bytes = Vec::new();
+    assert!(super::read_rest(&file, 1 << 19, &mut bytes).is_err());
+    assert_eq!(bytes.capacity(), 0);
 }

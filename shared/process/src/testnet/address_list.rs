@@ -19,6 +19,9 @@ pub const HEADING: &str =
 /// The most locks in one list.
 pub const MAX_LOCKS: usize = 10_000;
 
+/// Far more than that many lines, also in UTF-16.
+const MAX_BYTES: u64 = 16 << 20;
+
 /// A view reads no more lists after this many locks.
 const MAX_LOCKS_OF_ALL: usize = 100_000;
 
@@ -30,7 +33,8 @@ pub fn to_text(locks: &[LockHash]) -> String {
 
 /// `None` if the list is missing or damaged.
 pub fn read(path: &Path) -> Option<Vec<LockHash>> {
-    read_text(path)?.strip_prefix(HEADING)?.lines().take(MAX_LOCKS).map(|line| line.parse().ok()).collect()
+    let text = read_text(path, MAX_BYTES)?;
+    text.strip_prefix(HEADING)?.lines().take(MAX_LOCKS).map(|line| line.parse().ok()).collect()
 }
 
 /// These people, with the lists that they have in a testnet's directory.

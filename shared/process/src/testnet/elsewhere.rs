@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use super::{LOCK_FILE, NODE_LOCK_FILE, is_same_directory, named_by_variable, read_text, search};
-use crate::files::{create_directory, is_held, list_directory};
+use crate::files::{MAX_SMALL_BYTES, create_directory, is_held, list_directory};
 use crate::home::TESTNET_VARIABLE;
 use crate::system::is_own;
 use crate::tally::{PROGRAMS, typed};
@@ -64,7 +64,7 @@ pub fn holds_only_records(path: &Path) -> bool {
 fn records() -> impl Iterator<Item = (PathBuf, PathBuf)> {
     let entries = folder().and_then(|folder| list_directory(&folder).ok()).unwrap_or_default();
     entries.into_iter().filter_map(|entry| {
-        let dir = PathBuf::from(read_text(&entry.path())?);
+        let dir = PathBuf::from(read_text(&entry.path(), MAX_SMALL_BYTES)?);
         dir.is_absolute().then(|| (entry.path(), dir))
     })
 }

@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Component, Path, PathBuf};
 
+use tally_primitives::params;
 use toml::{Table, Value};
 
 use super::{LOCK_FILE, NETWORK_FILE, SETTINGS_FILE, TRUST_FILE, read_text};
@@ -65,7 +66,7 @@ pub fn check(dir: &Path) -> Result<(), Untrusted> {
 /// such settings lead, so this node must not be started. The rest of the network is safe.
 pub fn check_node_settings(node_dir: &Path) -> Result<(), Mistake> {
     let path = node_dir.join(NODE_SETTINGS_FILE);
-    match read_text(&path) {
+    match read_text(&path, node_settings::MAX_FILE_BYTES) {
         Some(text) => node_settings::check(&path, &text),
         None if path.is_file() => {
             let message = format!("the configuration {} is too long, is not text, or cannot be read", path.display());
@@ -106,10 +107,11 @@ fn problem_of_file(root: &Path, entry: &DirEntry) -> Option<String> {
     let key = match name.as_str() {
         // Invalid TOML and unknown keys are left to `check_node_settings`.
         NODE_SETTINGS_FILE => {
-            let mut settings = read_table(&path)?.into_iter().filter(|(key, _)| node_settings::hint(key).is_some());
+            let settings: Table = read_text(&path, node_settings::MAX_FILE_BYTES)?.parse().ok()?;
+            let mut settings = settings.into_iter().filter(|(key, _)| node_settings::hint(key).is_some());
             settings.find(|(key, value)| !is_local_setting(root, &path, key, value))?.0
         }
-        NETWORK_FILE if !is_loopback(read_table(&path)?.get("seeds")?) => "seeds".to_owned(),
+        NETWORK_FILE if !is_loopback(&read_seeds(&path)?) => "seeds".to_owned(),
         _ => return None,
     };
     Some(format!("sets '{key}', which may reach beyond the network's directory or this machine"))
@@ -124,8 +126,11 @@ fn stays_inside(root: &Path, file: &Path, named: &Path) -> bool {
     }
 }
 
-fn read_table(path: &Path) -> Option<Table> {
-    read_text(path)?.parse().ok()
+/// `None` also for a file that no node accepts.
+fn read_seeds(path: &Path) -> Option<Value> {
+    let text = read_text(path, params::MAX_FILE_BYTES as u64)?;
+    params::check_long_file(&text).ok()?;
+    text.parse::<Table>().ok()?.remove("seeds")
 }
 
 fn is_local_setting(root: &Path, file: &Path, key: &str, value: &Value) -> bool {

@@ -12,9 +12,10 @@ use tally_launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::hash::Wtxid;
-use tally_primitives::params::Params;
+use tally_primitives::params::{MAX_FILE_BYTES, Params};
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::Transaction;
+use tally_process::files;
 use tally_rpc::client::{Client, Timeouts};
 use tally_wire::{InventoryItem, Message};
 use tempfile::TempDir;
@@ -118,8 +119,11 @@ impl Exam {
         };
         let usual = match &setup.network {
             Some(path) => {
-                let text = fs::read_to_string(path).map_err(io(&format!("read {}", path.display())))?;
-                (path.clone(), Params::from_toml(&text)?)
+                let text = files::read_text(path, MAX_FILE_BYTES as u64);
+                let text = text.map_err(io(&format!("read {}", path.display())))?;
+                let params =
+                    Params::from_toml(&text).map_err(|source| ExamError::Network { path: path.clone(), source });
+                (path.clone(), params?)
             }
             None => write("exam.toml", network(now()))?,
         };

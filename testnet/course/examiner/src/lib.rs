@@ -35,8 +35,8 @@ use stages::{Question, STAGES, Stage};
 pub enum ExamError {
     #[error("cannot {action}: {source}")]
     Io { action: String, source: std::io::Error },
-    #[error("{0}")]
-    Network(#[from] tally_primitives::params::ParamsError),
+    #[error("{}: {source}", path.display())]
+    Network { path: std::path::PathBuf, source: tally_primitives::params::ParamsError },
 }
 
 /// Asks all questions that are wanted (the stage's number, from 1, and the question), and reports each answer as it

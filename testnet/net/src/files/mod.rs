@@ -494,7 +494,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 
 /// Reads a text in any encoding that an editor may have left; `None` if there is no such file.
 pub fn read_if_there(path: &Path) -> Result<Option<String>, Error> {
-    match read(path).and_then(|bytes| Ok(text::decode(&bytes)?)) {
+    match read(path).and_then(|mut bytes| Ok(text::decode_in_place(&mut bytes)?)) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::file("read", path)(error)),
@@ -545,7 +545,7 @@ pub fn last_lines(path: &Path, start: u64, count: usize) -> Vec<String> {
         let length = file.metadata()?.len();
         file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES).max(start)))?;
         let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes)?;
+        file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
         io::Result::Ok(bytes)
     };
     let bytes = read().unwrap_or_default();

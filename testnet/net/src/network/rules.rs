@@ -5,10 +5,10 @@ use std::path::Path;
 
 use tally_primitives::address::Address;
 use tally_primitives::deployment::{Deployment, RuleChange};
-use tally_primitives::params::{Allocation, LOCAL_TESTNET_MESSAGE, Params};
+use tally_primitives::params::{Allocation, LOCAL_TESTNET_MESSAGE, MAX_FILE_BYTES, Params};
 use tally_primitives::pow::{CompactTarget, Target};
-use tally_primitives::text;
 use tally_primitives::units::{Amount, Height};
+use tally_process::files::read_text;
 
 use super::now_seconds;
 use crate::files::{self, Error, Layout};
@@ -67,7 +67,7 @@ pub fn save_old(layout: &Layout) -> Result<(), Error> {
 pub fn load(layout: &Layout) -> Result<Params, Error> {
     let path = layout.network_file();
     let text = files::read_if_there(&path)?.ok_or_else(|| layout.damaged(&path, "it is missing"))?;
-    Params::from_toml(&text).map_err(|error| layout.damaged(&path, error.to_string().replace('\n', " ")))
+    Params::from_toml(&text).map_err(|error| layout.damaged(&path, error))
 }
 
 /// The rules of a built-in network, or of a network file.
@@ -75,7 +75,7 @@ pub fn named(name: &str) -> Result<Params, Error> {
     if let Some(params) = Params::by_name(name) {
         return Ok(params);
     }
-    let text = files::read(Path::new(name)).and_then(|bytes| Ok(text::decode(&bytes)?));
+    let text = read_text(Path::new(name), MAX_FILE_BYTES as u64);
     let text = text.map_err(Error::file("read the network file", name))?;
     Params::from_toml(&text).map_err(|error| Error::bad(format!("{name}: {error}")))
 }

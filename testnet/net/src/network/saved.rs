@@ -7,22 +7,26 @@
 //! Some browsers decompress what they download, and people pack such a file again. Then the entries have another order,
 //! a directory of their own, and files of the operating system beside them ([`is_clutter`]).
 
+mod archive;
+
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::ops::ControlFlow;
 use std::path::{Component, Path, PathBuf};
 
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use tally_primitives::date::utc;
 use tally_process::files::{NewFile, beside, is_clutter, list_directory};
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tally_testnet_core::topology::node_name;
-use tar::{Archive, Builder, Entry, Header, HeaderMode};
+use tar::{Builder, Entry, Header, HeaderMode};
 
 use super::people::{self, parse_name};
 use super::{MAX_DELAY, MAX_RATE, Settings, leftovers, rules, since_epoch, wallets};
@@ -147,11 +151,19 @@ fn may_be_contract(name: &str) -> bool {
 }
 
 fn is_contract(path: &Path) -> bool {
-    let is_state = |state: &Value| {
-        (state["side"].is_string() && state["channel"].is_object())
-            || (state["role"].is_string() && state["offer"].is_object())
-    };
-    path.is_file() && files::json_in(path).is_some_and(|state| is_state(&state))
+    /// Only the keys, because another program's file would take many times its size as a `Value`.
+    type Object = BTreeMap<String, IgnoredAny>;
+
+    #[derive(Deserialize)]
+    struct State {
+        side: Option<String>,
+        channel: Option<Object>,
+        role: Option<String>,
+        offer: Option<Object>,
+    }
+
+    let is_state = |state: State| state.side.and(state.channel).or(state.role.and(state.offer)).is_some();
+    path.is_file() && files::json_in(path).is_some_and(is_state)
 }
 
 /// Fails if a file would be replaced that is not a saved network.
@@ -293,41 +305,44 @@ fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -
     if let Some(mistake) = conditions.mistake() {
         return Err(not_saved(path, mistake));
     }
-    let mut archive = open(path)?;
-    for entry in archive.entries().map_err(bad)? {
+
+    archive::walk(open(path)?, bad, |entry| {
         go_on()?;
-        let mut entry = entry.map_err(bad)?;
-        let full_name = entry.path().map_err(bad)?.into_owned();
-        let name = full_name.strip_prefix(&root).unwrap_or(&full_name);
-        let kind = entry.header().entry_type();
-        if kind.is_dir() || kind.is_pax_global_extensions() || name.iter().any(is_clutter) || name == Path::new(HEAD) {
-            continue;
-        }
-        let foreign = || not_saved(path, format!("{:?} does not belong into a network", name.display().to_string()));
-        let is_known = belongs(name);
-        if !(kind.is_file() || kind.is_gnu_sparse()) || !(is_known || name.to_str().is_some_and(may_be_contract)) {
-            return Err(foreign());
-        }
-        // Other programs name the parts of a file with holes so: `tar` on Macs and Windows packs them.
-        if full_name.to_string_lossy().contains("GNUSparseFile.") {
-            return Err(not_saved(path, "its files were packed with holes. `tar --no-read-sparse` packs them whole"));
-        }
-        let (size, to) = (entry.size(), dir.join(name));
-        if write_entry(path, &mut entry, &to)? < size {
-            return Err(not_saved(path, "its end is missing"));
-        }
-        if !is_known && !is_contract(&to) {
-            return Err(foreign());
-        }
-    }
-    // The checksum of the whole file comes last.
-    io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(bad)?;
+        unpack_entry(path, entry, &root, dir).map(ControlFlow::<()>::Continue)
+    })?;
+
     check(path, dir, &conditions)?;
     Ok(conditions)
 }
 
+/// `root` is the directory in the archive that has all files.
+fn unpack_entry<R: Read>(path: &Path, entry: &mut Entry<'_, R>, root: &Path, dir: &Path) -> Result<(), Error> {
+    let full_name = entry.path().map_err(|error| unreadable(path, &error))?.into_owned();
+    let name = full_name.strip_prefix(root).unwrap_or(&full_name);
+    let kind = entry.header().entry_type();
+    if kind.is_dir() || kind.is_pax_global_extensions() || name.iter().any(is_clutter) || name == Path::new(HEAD) {
+        return Ok(());
+    }
+
+    let foreign = || not_saved(path, format!("{:?} does not belong into a network", name.display().to_string()));
+    let is_known = belongs(name);
+    if !(kind.is_file() || kind.is_gnu_sparse()) || !(is_known || name.to_str().is_some_and(may_be_contract)) {
+        return Err(foreign());
+    }
+    // Other programs name the parts of a file with holes so: `tar` on Macs and Windows packs them.
+    if full_name.to_string_lossy().contains("GNUSparseFile.") {
+        return Err(not_saved(path, "its files were packed with holes. `tar --no-read-sparse` packs them whole"));
+    }
+
+    let to = dir.join(name);
+    if write_entry(path, entry, &to)? < entry.size() {
+        return Err(not_saved(path, "its end is missing"));
+    }
+    if is_known || is_contract(&to) { Ok(()) } else { Err(foreign()) }
+}
+
 /// Opens a saved network, compressed or not.
-fn open(path: &Path) -> Result<Archive<Box<dyn Read>>, Error> {
+fn open(path: &Path) -> Result<Box<dyn Read>, Error> {
     const GZIP: &[u8] = &[0x1f, 0x8b];
     const ZIP: &[u8] = b"PK";
     const TAR: &[u8] = b"ustar";
@@ -343,7 +358,7 @@ fn open(path: &Path) -> Result<Archive<Box<dyn Read>>, Error> {
     let mut file = BufReader::new(File::open(path).map_err(cannot_read())?);
     let start = file.fill_buf().map_err(cannot_read())?;
     if start.starts_with(GZIP) {
-        return Ok(Archive::new(Box::new(GzDecoder::new(file))));
+        return Ok(Box::new(GzDecoder::new(file)));
     }
     if start.starts_with(ZIP) {
         return Err(not_saved(path, "it is a zip archive. Unpack it, and name what was in it"));
@@ -358,20 +373,20 @@ fn open(path: &Path) -> Result<Archive<Box<dyn Read>>, Error> {
         return Err(not_saved(path, "its end is missing"));
     }
     file.rewind().map_err(cannot_read())?;
-    Ok(Archive::new(Box::new(file)))
+    Ok(Box::new(file))
 }
 
 /// Finds the head of a saved network, and the directory in the archive that has it and all other files.
 fn find_head(path: &Path) -> Result<(Conditions, PathBuf), Error> {
     let bad = |error: io::Error| unreadable(path, &error);
-    for entry in open(path)?.entries().map_err(bad)? {
-        let mut entry = entry.map_err(bad)?;
+    let found = archive::walk(open(path)?, bad, |entry| {
         let name = entry.path().map_err(bad)?.into_owned();
-        if name.file_name() == Some(HEAD.as_ref()) {
-            return Ok((read_head(path, &mut entry)?, name.parent().unwrap_or(&name).to_owned()));
+        if name.file_name() != Some(HEAD.as_ref()) {
+            return Ok(ControlFlow::Continue(()));
         }
-    }
-    Err(not_saved(path, format!("it has no {HEAD}")))
+        Ok(ControlFlow::Break((read_head(path, entry)?, name.parent().unwrap_or(&name).to_owned())))
+    })?;
+    found.ok_or_else(|| not_saved(path, format!("it has no {HEAD}")))
 }
 
 fn read_head<R: Read>(path: &Path, entry: &mut Entry<'_, R>) -> Result<Conditions, Error> {
@@ -380,6 +395,10 @@ fn read_head<R: Read>(path: &Path, entry: &mut Entry<'_, R>) -> Result<Condition
         format: u32,
         program: String,
     }
+    if entry.size() > MAX_HEAD_BYTES {
+        return Err(not_saved(path, format!("its {HEAD} has more than {MAX_HEAD_BYTES} bytes")));
+    }
+
     let mut text = String::new();
     entry.take(MAX_HEAD_BYTES).read_to_string(&mut text).map_err(|error| unreadable(path, &error))?;
     let version: Version = serde_json::from_str(&text).map_err(|error| not_saved(path, error))?;

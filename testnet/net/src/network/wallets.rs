@@ -310,7 +310,12 @@ pub fn owner_of(file: &str) -> Option<&str> {
 
 /// Whether a person's wallet was made for the network of this name.
 pub(crate) fn is_made_for(layout: &Layout, person: &str, network: &str) -> bool {
-    files::json_in::<Value>(&layout.wallet(person)).is_some_and(|wallet| wallet["network"] == network)
+    #[derive(Deserialize)]
+    struct WalletFile {
+        network: String,
+    }
+
+    files::json_in(&layout.wallet(person)).is_some_and(|wallet: WalletFile| wallet.network == network)
 }
 
 /// Removes what a wallet remembers of the chain. It finds everything again.

@@ -20,6 +20,8 @@ pub use coins::{
     Balance, CoinError, CoinStatus, Details, EndReason, Ending, Entry, Net, OwnedCoin, Record, Withheld, confirmations,
     readable, saturating_sum, spendable, spends, spends_any, sum,
 };
+#[doc(hidden)]
+pub use state::CountedImport;
 pub use state::{
     ChangeSet, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, Row, Rows, State, export_labels,
     import_labels,

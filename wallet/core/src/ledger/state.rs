@@ -427,13 +427,33 @@ pub fn export_labels(state: &State, prefix: &AddressPrefix) -> String {
 
 /// Reads what another wallet has exported. A line that this wallet cannot use is skipped.
 pub fn import_labels(text: &str, params: &Params) -> Import {
-    let mut import = Import::default();
-    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-        if let Err(reason) = import.take(line, params) {
-            import.skipped.push((number, reason));
+    CountedImport::read(text, params, usize::MAX).import
+}
+
+/// An [`Import`] of a text that may be a wrong file with millions of lines.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct CountedImport {
+    pub import: Import,
+    /// All skipped lines, also those that the import does not list.
+    pub skipped: usize,
+}
+
+impl CountedImport {
+    /// After `max_listed` skipped lines, those that are not even in the format are only counted.
+    pub fn read(text: &str, params: &Params, max_listed: usize) -> CountedImport {
+        let mut import = Import::default();
+        let mut skipped = 0;
+
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+            let Err(reason) = import.take(line, params) else { continue };
+            skipped += 1;
+            if skipped <= max_listed || reason != NOT_A_RECORD {
+                import.skipped.push((number, reason));
+            }
         }
+        CountedImport { import, skipped }
     }
-    import
 }
 
 impl Import {
@@ -444,6 +464,11 @@ impl Import {
     }
 
     fn take(&mut self, line: &str, params: &Params) -> Result<(), &'static str> {
+        // The parser takes much longer to refuse a line.
+        if !(line.trim_start().starts_with('{') && line.trim_end().ends_with('}')) {
+            return Err(NOT_A_RECORD);
+        }
+
         let record: Bip329Line = serde_json::from_str(line).map_err(|_| NOT_A_RECORD)?;
         let subject = record.subject.trim();
         let label = record.label.as_deref().and_then(Label::fitted);

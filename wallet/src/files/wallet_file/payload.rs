@@ -7,7 +7,8 @@ use std::ops::{Deref, Range};
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
-use tally_primitives::text::{self, TextError};
+use tally_primitives::text;
+use tally_process::files::read_rest;
 use zeroize::Zeroizing;
 
 use crate::files::replace::open_regular;
@@ -18,6 +19,9 @@ const START: &str = "\"payload\": \"";
 
 /// The usual fields before the payload are far shorter.
 const HEAD_BYTES: u64 = 4096;
+
+/// The frame has a few hundred bytes, and the name of a network.
+const MAX_FRAME_BYTES: usize = 1 << 20;
 
 /// The contents become digits in pieces of this size.
 const PIECE_BYTES: usize = 16 << 10;
@@ -34,8 +38,8 @@ impl SecretBytes {
     }
 
     pub fn read(file: File, max_bytes: u64) -> io::Result<SecretBytes> {
-        let mut bytes = SecretBytes::with_capacity(file.metadata()?.len().min(max_bytes) + 1);
-        text::read_limited(file, max_bytes, &mut bytes.0)?;
+        let mut bytes = SecretBytes::default();
+        read_rest(&file, max_bytes, &mut bytes.0)?;
         Ok(bytes)
     }
 }
@@ -62,22 +66,30 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    /// Git and editors change line ends and encodings. The checksum covers everything that matters.
-    pub fn of(file: &[u8]) -> Result<Parts, TextError> {
+    /// Git and editors change line ends and encodings. The checksum covers everything that matters. The error says
+    /// why this is not a wallet.
+    pub fn of(file: &[u8]) -> Result<Parts, String> {
+        let decode_text = |bytes| text::decode(bytes).map(Zeroizing::new).map_err(|_| "it is not text".to_owned());
+
+        // UTF-16 has zeros among its first bytes.
         let decoded;
         let text = match str::from_utf8(file) {
-            Ok(text) if text.contains(START) => text,
+            Ok(text) if !file.iter().take(2).any(|byte| *byte == 0) => text,
             _ => {
-                decoded = Zeroizing::new(text::decode(file)?);
+                decoded = decode_text(file)?;
                 &decoded
             }
         };
 
         let digits = find_digits(text);
         let Range { start, end } = digits.clone().unwrap_or_default();
+        if text.len() - (end - start) > MAX_FRAME_BYTES {
+            return Err(format!("it has more than {MAX_FRAME_BYTES} bytes that are not a payload"));
+        }
+
         let frame = Zeroizing::new([&text[..start], &text[end..]].concat());
         let contents = digits.and_then(|digits| decode(&text.as_bytes()[digits]));
-        Ok(Parts { frame: Zeroizing::new(text::decode(frame.as_bytes())?), contents })
+        Ok(Parts { frame: decode_text(frame.as_bytes())?, contents })
     }
 }
 

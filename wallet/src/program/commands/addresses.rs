@@ -20,7 +20,7 @@ use terminal_size::{Width, terminal_size_of};
 
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
-use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
+use crate::ledger::{ChangeSet, CoinStatus, CountedImport, GAP_LIMIT, Label, export_labels};
 use crate::payments::history::relabel_addresses;
 use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::PaymentError;
@@ -359,9 +359,11 @@ pub(crate) fn move_labels(context: &Context, command: &LabelsCommand) -> Result<
 }
 
 fn import(context: &Context, file: &Path) -> Result<Printed> {
-    let text = formats::read_text_file(file, MAX_LABELS_BYTES)?;
+    // The passphrase takes as much memory as the longest file, so the file comes after it.
     let mut wallet = context.open()?;
-    let found = import_labels(&text, &wallet.params);
+    let text = formats::read_text_file(file, MAX_LABELS_BYTES)?;
+
+    let CountedImport { import: found, skipped, .. } = CountedImport::read(&text, &wallet.params, MAX_NAMED);
     if found.is_foreign() {
         let file = shell::word(file);
         let problem = format!(
@@ -378,7 +380,9 @@ fn import(context: &Context, file: &Path) -> Result<Printed> {
         let count = found.changed_labels;
         context.notices.note(format_args!("labels that were shortened, or lost their line breaks: {count}"));
     }
-    let (labels, coins, skipped) = (found.labels, found.coins, found.skipped.len());
+
+    let labels = found.labels;
+    let coins = found.coins;
     let text = format!("Labels imported: {labels}. Coins frozen or released: {coins}. Lines skipped: {skipped}.");
     Ok(Printed::new(context, &Imported { labels, coins, skipped }, text))
 }

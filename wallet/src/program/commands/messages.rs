@@ -1,14 +1,13 @@
 //! `wallet sign-message` and `wallet verify-message`.
 
-use std::io;
 use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
 use tally_primitives::text::{self, BYTE_ORDER_MARK};
+use tally_process::files::read_input;
 
 use super::Printed;
-use crate::files::replace::read_limited;
 use crate::keys::messages;
 use crate::program::formats::UnreadableFile;
 use crate::program::{Context, ProgramError, Result};
@@ -71,6 +70,6 @@ fn bytes_of(message: &str) -> Result<Vec<u8>> {
     if message != "-" {
         return Ok(message.as_bytes().to_vec());
     }
-    let bytes = read_limited(io::stdin().lock(), MAX_MESSAGE_BYTES);
+    let bytes = read_input(MAX_MESSAGE_BYTES);
     Ok(bytes.map_err(|source| UnreadableFile { path: PathBuf::from("-"), source })?.to_vec())
 }

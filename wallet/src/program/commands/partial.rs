@@ -17,7 +17,7 @@ use tally_process::tally::typed;
 use super::finished::{Replacement, send_foreign, send_from};
 use super::paying::fee_parts;
 use super::{Printed, sent_in};
-use crate::files::replace::{check_place, read_limited, write_atomically};
+use crate::files::replace::{check_place, read_secret, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
@@ -254,7 +254,7 @@ fn read_output(output: &OutputFile) -> Result<Option<PartialTransaction>, FileEr
 
     let mut old = None;
     check_place(path, "a partially signed transaction alone", |file| {
-        old = PartialTransaction::alone_in(&text::decode(&read_limited(file, MAX_FILE_BYTES)?)?);
+        old = PartialTransaction::alone_in(&text::decode(&read_secret(file, MAX_FILE_BYTES)?)?);
         Ok(old.is_some())
     })?;
     Ok(old)

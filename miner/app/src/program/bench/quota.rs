@@ -1,11 +1,12 @@
 //! The CPU quota that Linux sets for a control group, as after `docker run --cpus 0.5`.
 
-use std::fs;
 use std::path::Path;
+
+use tally_process::files::{MAX_SMALL_BYTES, read_text};
 
 /// How many cores' time this process may use. `None` without a quota, and on other systems.
 pub(super) fn cpu_quota() -> Option<f64> {
-    lowest_quota(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+    lowest_quota(Path::new("/sys/fs/cgroup"), &read_text(Path::new("/proc/self/cgroup"), MAX_SMALL_BYTES).ok()?)
 }
 
 /// `groups` has lines such as `0::/GROUP`, or `4:cpu,cpuacct:/GROUP` for version 1 of cgroups.
@@ -27,7 +28,7 @@ pub(super) fn lowest_quota(root: &Path, groups: &str) -> Option<f64> {
 
 /// A quota is a number of microseconds in each period. Without one, that number is `max` or -1.
 fn quota_in(group: &Path) -> Option<f64> {
-    let read = |name: &str| fs::read_to_string(group.join(name)).ok();
+    let read = |name: &str| read_text(&group.join(name), MAX_SMALL_BYTES).ok();
     let text = read("cpu.max").or_else(|| Some(read("cpu.cfs_quota_us")? + &read("cpu.cfs_period_us")?))?;
 
     let mut numbers = text.split_whitespace().map(|number| number.parse::<f64>().ok().filter(|number| *number > 0.0));

@@ -6,13 +6,12 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use tally_primitives::params::{MAX_FILE_BYTES, Params, ParamsError};
+use tally_process::files;
 use tally_process::home::expand;
 use tally_process::node_settings::{self, Mistake, lines};
 
 use super::settings::Settings;
-use crate::machine::{self, CommandError, Result};
-
-pub const MAX_CONFIG_BYTES: usize = 1 << 20;
+use crate::machine::{CommandError, Result};
 
 /// Empty if there is no configuration file.
 #[derive(Clone, Debug, Default)]
@@ -25,7 +24,7 @@ pub struct ConfigFile {
 impl ConfigFile {
     /// Reads a configuration file. Relative paths in it start from the file's own directory.
     pub fn read(path: &Path) -> Result<Self> {
-        let text = machine::read_text(path, MAX_CONFIG_BYTES).map_err(|error| {
+        let text = files::read_text(path, node_settings::MAX_FILE_BYTES).map_err(|error| {
             let failure = CommandError::usage(format!("cannot read the configuration {}: {error}", path.display()));
             match error.kind() {
                 ErrorKind::PermissionDenied => failure.with_hint(
@@ -91,7 +90,7 @@ pub(super) fn resolve_network(name: Option<&str>) -> Result<Params> {
     if let Some(params) = Params::by_name(name) {
         return Ok(params);
     }
-    match machine::read_text(Path::new(name), MAX_FILE_BYTES) {
+    match files::read_text(Path::new(name), MAX_FILE_BYTES as u64) {
         Ok(text) => parse_network(name, &text),
         Err(_) if !is_file_name(name) => Err(CommandError::usage(format!("there is no network {name:?}"))
             .with_hint("give mainnet, testnet, devnet or the path of a network file")),
@@ -101,13 +100,11 @@ pub(super) fn resolve_network(name: Option<&str>) -> Result<Params> {
 
 fn parse_network(name: &str, text: &str) -> Result<Params> {
     Params::from_toml(text).map_err(|error| {
-        let problem = match (error, toml::from_str::<Params>(text)) {
-            (ParamsError::BadField { field, problem }, _) => format!(": {field} {problem}"),
-            // The parser's error has the line apart from the text.
-            (ParamsError::Malformed { .. }, Err(error)) => node_settings::locate(text, &error),
-            (error, Ok(_)) => format!(": {error}"),
+        let problem = match error {
+            ParamsError::BadField { field, problem } => format!("{field} {problem}"),
+            ParamsError::Malformed { reason } => reason,
         };
-        CommandError::usage(format!("the network file {name}{problem}"))
+        CommandError::usage(format!("the network file {name}: {problem}"))
             .with_hint("the page \"Networks and network files\" of the book has an example with all fields")
     })
 }

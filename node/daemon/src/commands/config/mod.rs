@@ -28,10 +28,10 @@ use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::twins;
-use tally_process::files::networks_beside;
+use tally_process::files::{MAX_SMALL_BYTES, networks_beside, read_text};
 use tally_process::home::expand;
-use tally_process::lines;
 use tally_process::server::ServerAddress;
+use tally_process::{lines, node_settings};
 use tally_rpc::stratum;
 use tally_tls::certificate::CertificateFiles;
 use tally_web::site::SiteUrl;
@@ -48,7 +48,7 @@ use crate::network::quic::UseQuic;
 use crate::rpc::access::accounts::{Account, AccountError};
 use crate::store::StoreConfig;
 use crate::store::directory::genesis_in;
-use file::{ConfigFile, MAX_CONFIG_BYTES};
+use file::ConfigFile;
 use settings::{LocationArgs, RunArgs, Settings, StoreArgs};
 
 #[derive(Clone, Debug)]
@@ -533,8 +533,8 @@ fn unread(data_dir: &Path, used: &ConfigFile) -> Option<String> {
     if is_same(&beside, used) {
         return None;
     }
-    let text = crate::machine::read_text(&beside, MAX_CONFIG_BYTES).ok()?;
-    let keys: Vec<String> = tally_process::node_settings::lines(&text).into_keys().collect();
+    let text = read_text(&beside, node_settings::MAX_FILE_BYTES).ok()?;
+    let keys: Vec<String> = node_settings::lines(&text).into_keys().collect();
     let (beside, used, keys) = (beside.display(), used.display(), shortened(keys.join(", ")));
     (!keys.is_empty())
         .then(|| format!("{beside} is ignored, because {used} is the configuration file; unused settings: {keys}"))
@@ -655,7 +655,7 @@ fn finding(given: &Given<'_>, params: &Params) -> Result<FindingConfig> {
 /// The default size of a cache in bytes, but at most the memory that the process may use, divided by `part`: so the system
 /// does not kill a node in a small container. Sizes that the operator sets do not change.
 fn size_within_memory(usual: u64, part: u64) -> u64 {
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let groups = read_text(Path::new("/proc/self/cgroup"), MAX_SMALL_BYTES).unwrap_or_default();
     limit(Path::new(GROUPS), &groups).map_or(usual, |limit| usual.min(limit / part))
 }
 
@@ -679,7 +679,8 @@ fn group_limit(directory: &Path, line: &str) -> Option<u64> {
     };
     // The parent groups limit the process too. In a container, the topmost directory is the container's own group,
     // whatever the line says.
-    let read = |group: &Path| fs::read_to_string(directory.join(group).join(file)).ok()?.trim().parse::<u64>().ok();
+    let read =
+        |group: &Path| read_text(&directory.join(group).join(file), MAX_SMALL_BYTES).ok()?.trim().parse::<u64>().ok();
     Path::new(group.trim_start_matches('/')).ancestors().filter_map(read).min()
 }
 

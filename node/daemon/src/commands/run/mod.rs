@@ -17,6 +17,7 @@ use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::sync::lock;
+use tally_process::files::{MAX_SMALL_BYTES, read_text};
 use tally_process::threads;
 use tally_quic::QuicConfig;
 use tally_rpc::node_file::NodeFile;
@@ -137,7 +138,7 @@ async fn make_node(
         let node_config = NodeConfig {
             listen_port,
             transport_services,
-            rechecks_new_rules: fs::read_to_string(&rules_file).ok().as_ref() != Some(&rules),
+            rechecks_new_rules: read_text(&rules_file, MAX_SMALL_BYTES).ok().as_ref() != Some(&rules),
             estimates: last_run.estimates,
             bans: last_run.bans,
             finding: FindingConfig {

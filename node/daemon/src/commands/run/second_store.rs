@@ -19,7 +19,7 @@ use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::pow::Work;
-use tally_process::files::{Readers, replace};
+use tally_process::files::{MAX_SMALL_BYTES, Readers, read_text, replace};
 use tally_process::threads;
 use tally_wire::peer_address::Target;
 use tokio::runtime::Handle;
@@ -269,7 +269,7 @@ fn says_wrong(verdict: &str) -> bool {
 }
 
 pub fn fail_if_snapshot_was_wrong(data_dir: &Path) -> Result<()> {
-    let verdict = std::fs::read_to_string(data_dir.join(DIRECTORY).join(VERDICT_FILE)).unwrap_or_default();
+    let verdict = read_text(&data_dir.join(DIRECTORY).join(VERDICT_FILE), MAX_SMALL_BYTES).unwrap_or_default();
     if says_wrong(&verdict) {
         return Err(CommandError::failure(verdict.trim_end())
             .with_hint("start the node again: it continues with the chain that it has verified"));

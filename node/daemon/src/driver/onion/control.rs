@@ -1,7 +1,7 @@
 //! Tor's control port, as far as a node needs it: the log-in, and commands with their answers. Tor's `control-spec`
 //! describes it.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, ErrorKind};
 use std::iter::Peekable;
 use std::path::Path;
@@ -10,12 +10,13 @@ use std::time::Duration;
 use hmac::{Hmac, KeyInit, Mac};
 use rustix::net::sockopt;
 use sha2::Sha256;
+use tally_process::files;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::OnionError;
-use crate::machine::{random_bytes, read_from};
+use crate::machine::random_bytes;
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 
@@ -131,7 +132,7 @@ fn read_cookie(path: &str) -> Result<Vec<u8>, OnionError> {
     let unreadable = |source| OnionError::Cookie { path: path.to_owned(), source };
     // To open a pipe could take forever.
     let is_file = fs::metadata(Path::new(path)).map_err(unreadable)?.is_file();
-    let cookie = if is_file { File::open(path).and_then(|file| read_from(file, COOKIE_BYTES)) } else { Ok(Vec::new()) };
+    let cookie = if is_file { files::read(Path::new(path), COOKIE_BYTES as u64) } else { Ok(Vec::new()) };
     match cookie {
         Ok(cookie) if cookie.len() == COOKIE_BYTES => Ok(cookie),
         Err(error) if error.kind() != ErrorKind::FileTooLarge => Err(unreadable(error)),

@@ -1,8 +1,8 @@
 //! The journal of fjall's small commits.
 
 use std::cmp;
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
+use std::fs::{File, OpenOptions};
+use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use tally_process::files::sync_name;
@@ -12,6 +12,8 @@ use super::{IndexBatch, Table, Writes};
 /// Bytes of a frame before its epoch.
 const HEADER_SIZE: usize = 8;
 const EPOCH_SIZE: usize = 8;
+/// Commits of a few megabytes go to the tables instead, so a greater length is damage.
+const MAX_FRAME_BYTES: u32 = 64 << 20;
 /// In place of the value's length, if the key is removed.
 const REMOVED: u32 = u32::MAX;
 
@@ -44,25 +46,23 @@ pub(super) struct Replayed {
 impl Journal {
     /// Reads the frames of `epoch`. Only the first write makes the file, or removes a torn frame at its end.
     pub fn open(path: &Path, epoch: u64) -> io::Result<(Self, Replayed)> {
-        let bytes = match fs::read(path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            bytes => bytes?,
+        let mut reader: Box<dyn Read> = match File::open(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Box::new(io::empty()),
+            file => Box::new(BufReader::new(file?)),
         };
 
         let mut replayed = Replayed { writes: IndexBatch::default(), ahead: None };
-        let mut rest = bytes.as_slice();
         let mut whole = 0;
-        while let Some((content, behind)) = split_frame(rest) {
+        while let Some(content) = read_frame(&mut reader)? {
             // The checksum is right, so this is neither torn nor damaged.
             let unknown = || io::Error::new(ErrorKind::Unsupported, "a newer program has written it");
-            let (of, writes) = decode_frame(content).ok_or_else(unknown)?;
+            let (of, writes) = decode_frame(&content).ok_or_else(unknown)?;
             match of.cmp(&epoch) {
                 cmp::Ordering::Less => {}
                 cmp::Ordering::Equal => replayed.writes.append(&writes),
                 cmp::Ordering::Greater => replayed.ahead = Some(of),
             }
-            whole = bytes.len() - behind.len();
-            rest = behind;
+            whole += HEADER_SIZE + content.len();
         }
         Ok((Self { path: path.to_owned(), whole: whole as u64, file: None }, replayed))
     }
@@ -125,12 +125,24 @@ fn checksum(length: &[u8], content: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(length), content)
 }
 
-/// The content of the first frame, and the rest; `None` if the frame is incomplete.
-fn split_frame(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, rest) = bytes.split_first_chunk::<4>()?;
-    let (sum, rest) = rest.split_first_chunk::<4>()?;
-    let (content, behind) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
-    (checksum(length, content) == u32::from_le_bytes(*sum)).then_some((content, behind))
+/// The content of the next frame; `None` if the frame is incomplete.
+fn read_frame(reader: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
+    let mut length = [0; 4];
+    let mut sum = [0; 4];
+    match reader.read_exact(&mut length).and_then(|()| reader.read_exact(&mut sum)) {
+        Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(None),
+        read => read?,
+    }
+
+    let size = u32::from_le_bytes(length);
+    if size > MAX_FRAME_BYTES {
+        return Ok(None);
+    }
+
+    let mut content = Vec::new();
+    reader.take(size.into()).read_to_end(&mut content)?;
+    let is_complete = content.len() == size as usize && checksum(&length, &content) == u32::from_le_bytes(sum);
+    Ok(is_complete.then_some(content))
 }
 
 /// The epoch and the writes of a frame.

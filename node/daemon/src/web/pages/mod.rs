@@ -15,7 +15,6 @@ mod story;
 mod transaction;
 mod witness;
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +28,7 @@ use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use tally_primitives::names::{self, Names};
 use tally_primitives::owners::Owners;
-use tally_primitives::text;
+use tally_process::files;
 use tally_process::testnet::address_list;
 use tally_rpc::fate::Found;
 use tokio::sync::Semaphore;
@@ -80,10 +79,7 @@ impl App {
 }
 
 fn read_names(path: &Path) -> Result<Names, String> {
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| text::read_limited(file, names::MAX_FILE_BYTES, &mut bytes));
-    read.map_err(|error| error.to_string())?;
-    Names::from_toml(&text::decode(&bytes).map_err(|error| error.to_string())?)
+    Names::from_toml(&files::read_text(path, names::MAX_FILE_BYTES).map_err(|error| error.to_string())?)
 }
 
 pub(super) fn explorer(context: Arc<Context>, names: Option<PathBuf>) -> MethodRouter {

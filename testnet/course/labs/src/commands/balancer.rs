@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
-use tally_net::files::{Error, TemporaryDir};
+use tally_net::files::{Error, TemporaryDir, last_lines};
 use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;
 use tally_process::threads;
@@ -297,8 +297,8 @@ impl Proxy {
 
     /// An error with the last line of Caddy's log.
     fn failed(&self, what: &'static str, otherwise: &str) -> Error {
-        let log = fs::read_to_string(self.dir.join("caddy.log")).unwrap_or_default();
-        Error::other(format!("the lab's proxy Caddy {what}: {}", log.lines().last().unwrap_or(otherwise)))
+        let line = last_lines(&self.dir.join("caddy.log"), 0, 1).pop();
+        Error::other(format!("the lab's proxy Caddy {what}: {}", line.as_deref().unwrap_or(otherwise)))
     }
 }
 

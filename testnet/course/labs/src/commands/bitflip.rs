@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args as ClapArgs;
-use tally_net::files::{Error, TemporaryDir};
+use tally_net::files::{self, Error, TemporaryDir};
 use tally_net::network::{Program, Programs};
 use tally_net::nodes::raw_block;
 use tally_primitives::encode;
@@ -257,7 +257,7 @@ fn list(root: &Path, dir: &Path, files: &mut BTreeMap<PathBuf, u64>) -> Result<(
 }
 
 fn flip_bit(path: &Path, bit: u64) -> Result<(), Error> {
-    let mut bytes = fs::read(path).map_err(Error::file("read", path))?;
+    let mut bytes = files::read(path).map_err(Error::file("read", path))?;
     let position = usize::try_from(bit / 8).unwrap_or(usize::MAX);
     if let Some(byte) = bytes.get_mut(position) {
         *byte ^= 1 << (bit % 8);

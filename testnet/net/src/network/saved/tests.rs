@@ -176,3 +176,20 @@ fn conditions_that_no_network_can_have_are_refused() {
         assert!(mistake.contains(reason), "{mistake}");
     }
 }
+
+#[test]
+fn long_names_and_headers_are_refused() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("saved.tar.gz");
+    let layout = Layout::create(Some(&dir.path().join("net"))).expect("a layout");
+    let long = "x".repeat(3 << 20);
+
+    // The long file before it does not raise the limit.
+    for kind in [EntryType::GNULongName, EntryType::GNULongLink, EntryType::XHeader] {
+        let before = [(HEAD, EntryType::Regular, &*head(FORMAT)), ("node-1/blocks/0", EntryType::Regular, &long)];
+        archive(&file, &[&before[..], &[("name", kind, &long), ("network.toml", EntryType::Regular, "")]].concat());
+
+        let error = unpack(&file, &layout, || Ok(())).expect_err("refused").to_string();
+        assert!(error.contains("saved.tar.gz") && error.ends_with("more than 2097152 bytes"), "{error:.300}");
+    }
+}

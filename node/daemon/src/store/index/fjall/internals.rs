@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use fjall::{Database, DatabaseBuilder, Keyspace, SeqNo};
 use lsm_tree::AbstractTree;
-use tally_process::files::list_directory;
-use xxhash_rust::xxh3::xxh3_128;
+use tally_process::files::{self, list_directory};
+use xxhash_rust::xxh3::{Xxh3Default, xxh3_128};
 
 use crate::store::index::strays::{move_strays, move_top_strays};
 use crate::store::index::{Engine, IndexError, Result, guarded, io_error, read_error, require_content};
@@ -154,9 +154,13 @@ fn count_tables(keyspace: &Path) -> Result<usize> {
 pub fn find_damaged_table(directory: &Path) -> Option<PathBuf> {
     let keyspaces = list_keyspaces(directory).ok()?;
     let mut tables = keyspaces.iter().flat_map(|keyspace| listed_tables(keyspace).unwrap_or_default());
-    tables
-        .find(|table| !fs::read(&table.path).is_ok_and(|bytes| xxh3_128(&bytes) == table.checksum))
-        .map(|table| table.path)
+    tables.find(|table| !checksum_of(&table.path).is_ok_and(|sum| sum == table.checksum)).map(|table| table.path)
+}
+
+fn checksum_of(table: &Path) -> io::Result<u128> {
+    let mut hasher = Xxh3Default::new();
+    io::copy(&mut File::open(table)?, &mut hasher)?;
+    Ok(hasher.digest128())
 }
 
 /// The tables and lists of a keyspace that `current` does not lead to. A kill leaves such files. But if `current` comes
@@ -273,7 +277,10 @@ fn parse_list(keyspace: &Path, list: &[u8]) -> Option<Vec<ListedTable>> {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {
-    fs::read(path).map_err(|source| read_error(path, source))
+    /// The list of a million tables is shorter.
+    const MAX_LIST_BYTES: u64 = 64 << 20;
+
+    files::read(path, MAX_LIST_BYTES).map_err(|source| read_error(path, source))
 }
 
 /// Makes the two files again that hold no data. Without its lock file, fjall does not open. Without a journal it does,
