@@ -234,6 +234,7 @@ pub fn repeat_command(seed: u64) -> String {
 pub struct WorldsSummary {
     pub worlds: u64,
     pub failed: usize,
+    /// The first 1,000 of them: after a change of a rule, every world may fail.
     pub failures: Vec<Failure>,
     pub events: u64,
     /// A hash over the hashes of all worlds, in order.
@@ -248,6 +249,8 @@ pub struct Failure {
     pub repeat: String,
 }
 
+const MAX_FAILURES: usize = 1_000;
+
 impl WorldsSummary {
     pub fn of(reports: impl IntoIterator<Item = Report>) -> WorldsSummary {
         let mut summary = WorldsSummary::default();
@@ -261,7 +264,9 @@ impl WorldsSummary {
             if !report.violations.is_empty() {
                 let Report { seed, violations, .. } = report;
                 summary.failed += 1;
-                summary.failures.push(Failure { seed, violations, repeat: repeat_command(seed) });
+                if summary.failures.len() < MAX_FAILURES {
+                    summary.failures.push(Failure { seed, violations, repeat: repeat_command(seed) });
+                }
             }
         }
         summary

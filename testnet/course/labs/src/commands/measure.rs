@@ -14,6 +14,9 @@ use tally_process::table::Table;
 use super::plot;
 use crate::lab::{Drawing, Effort, Lab, LabReport, Measurement, Row, whole};
 
+/// A lab keeps the results of all worlds until the end, each with up to a few hundred bytes.
+const MAX_WORLDS_OF_ALL_POINTS: usize = 1_000_000;
+
 /// Does something for each number on all cores. The results are in order, so the number of threads changes nothing.
 pub(super) fn on_all_cores<T: Send, C: FromParallelIterator<T>>(
     what: &'static str,
@@ -62,6 +65,13 @@ impl MeasureArgs {
     pub(super) fn report<L: Lab>(&self, lab: &L, worlds: usize, points: &[L::Point]) -> Result<LabReport, Error> {
         self.output.check()?;
         let worlds = self.worlds.map_or(worlds, |worlds| worlds as usize);
+        if worlds.saturating_mul(points.len()) > MAX_WORLDS_OF_ALL_POINTS {
+            let count = points.len();
+            return Err(Error::bad(format!(
+                "{worlds} worlds for each of {count} points are too many: a lab runs at most {MAX_WORLDS_OF_ALL_POINTS} in all"
+            )));
+        }
+
         let measurement = Measurement { lab, effort: Effort { seed: self.seed, worlds }, points };
         let samples: Vec<L::Sample> =
             on_all_cores("worlds", measurement.runs(), self.output.json, |number| measurement.run(number));

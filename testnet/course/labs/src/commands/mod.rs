@@ -35,7 +35,7 @@ use crate::simulated::latency::{self, Latency};
 use crate::simulated::line::{LineLab, MAX_MBIT};
 use crate::simulated::lookup::LookupLab;
 use crate::simulated::partition::{self, Partition};
-use crate::simulated::pow::{MAX_ZERO_BITS, Pow};
+use crate::simulated::pow::{MAX_SEARCHES, MAX_ZERO_BITS, Pow};
 use crate::simulated::retarget::Retarget;
 use crate::simulated::routers::{MAX_PERCENT, Routers};
 use crate::simulated::selfish::Selfish;
@@ -160,8 +160,8 @@ Examples:
         /// Zero bits at the start of a valid hash, a row for each
         #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "4,6,8,10,12", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ZERO_BITS)))]
         zero_bits: Vec<u32>,
-        /// Headers searched for each row
-        #[arg(long, value_name = "N", default_value_t = 4_000, value_parser = clap::value_parser!(u64).range(1_000..=100_000_000))]
+        /// Headers searched for each row; at most 5,000,000 for all rows together
+        #[arg(long, value_name = "N", default_value_t = 4_000, value_parser = clap::value_parser!(u64).range(1_000..=MAX_SEARCHES))]
         searches: u64,
         #[command(flatten)]
         measure: MeasureArgs,
@@ -428,7 +428,9 @@ pub fn run(lab: LabCommand) -> Result<(), Error> {
             measure.run(&Routers { port_percent: port_restricted }, 1_000, &symmetric)
         }
         LabCommand::Lookup { nodes, keys, measure } => measure.run(&LookupLab { keys }, 100, &nodes),
-        LabCommand::Pow { zero_bits, searches, measure } => measure.run(&Pow { searches }, RACE_WORLDS, &zero_bits),
+        LabCommand::Pow { zero_bits, searches, measure } => {
+            measure.run(&pow_lab(searches, zero_bits.len())?, RACE_WORLDS, &zero_bits)
+        }
         LabCommand::Intervals { miners, confirmations, within, blocks, measure } => {
             let lab = Intervals { miners, confirmations, within, blocks };
             measure.run(&lab, RACE_WORLDS, &lab.confirmations)
@@ -464,6 +466,15 @@ pub fn run(lab: LabCommand) -> Result<(), Error> {
         LabCommand::Encodings(args) => encodings::run(&args),
         LabCommand::Balancer(args) => balancer::run(&args),
     }
+}
+
+fn pow_lab(searches: u64, points: usize) -> Result<Pow, Error> {
+    if searches.saturating_mul(points as u64) > MAX_SEARCHES {
+        return Err(Error::bad(format!(
+            "{searches} searches for each of {points} numbers of zero bits are too many: the lab makes at most {MAX_SEARCHES} in all"
+        )));
+    }
+    Ok(Pow { searches })
 }
 
 fn below_half() -> impl TypedValueParser<Value = f64> {

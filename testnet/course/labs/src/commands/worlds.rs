@@ -6,6 +6,7 @@ mod record;
 use std::num::NonZeroU32;
 
 use clap::Args as ClapArgs;
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde::Serialize;
 use tally_net::files::Error;
 use tally_net::terminal::{print_json, print_line, progress_bar};
@@ -14,7 +15,6 @@ use tally_sim::play::{Play, Story, Summary};
 use tally_sim::scenario::{Report, Scenario, WorldsSummary};
 use tally_testnet_core::topology::node_name;
 
-use super::measure::on_all_cores;
 use record::Record;
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -33,20 +33,39 @@ pub struct WorldsArgs {
     pub json: bool,
 }
 
+/// The reports of this many worlds are in memory at the same time.
+const BATCH_WORLDS: u32 = 4_096;
+
 pub(super) fn run(args: &WorldsArgs) -> Result<(), Error> {
-    let reports: Vec<Report> = if args.trace {
-        let seeds = args.first_seed..args.first_seed + u64::from(args.seeds.get());
-        seeds.map(traced).collect::<Result<_, _>>()?
-    } else {
-        let run = |number| Scenario::random(args.first_seed + number as u64).run();
-        on_all_cores("worlds", args.seeds.get() as usize, args.json, run)
-    };
-    let summary = WorldsSummary::of(reports);
+    let summary = if args.trace { run_traced(args)? } else { run_in_batches(args) };
     if args.json { print_json(&summary) } else { print_summary(&summary) }?;
     match summary.failed {
         0 => Ok(()),
         failed => Err(Error::other(format!("{failed} of {} worlds failed", summary.worlds))),
     }
+}
+
+fn run_in_batches(args: &WorldsArgs) -> WorldsSummary {
+    let count = args.seeds.get();
+    let bar = progress_bar("worlds", count.into(), args.json);
+
+    let run_batch = |first: u32| -> Vec<Report> {
+        let numbers = first..first.saturating_add(BATCH_WORLDS).min(count);
+        let run = |number: u32| Scenario::random(args.first_seed + u64::from(number)).run();
+        numbers.into_par_iter().map(run).inspect(|_| bar.inc(1)).collect()
+    };
+    let summary = WorldsSummary::of((0..count).step_by(BATCH_WORLDS as usize).flat_map(run_batch));
+
+    bar.finish_and_clear();
+    summary
+}
+
+fn run_traced(args: &WorldsArgs) -> Result<WorldsSummary, Error> {
+    let seeds = args.first_seed..args.first_seed + u64::from(args.seeds.get());
+
+    let mut outcome = Ok(());
+    let summary = WorldsSummary::of(seeds.map_while(|seed| traced(seed).map_err(|error| outcome = Err(error)).ok()));
+    outcome.map(|()| summary)
 }
 
 fn traced(seed: u64) -> Result<Report, Error> {
@@ -67,6 +86,10 @@ fn print_summary(summary: &WorldsSummary) -> Result<(), Error> {
         failure.violations.iter().try_for_each(|violation| print_line(&format!("  {violation}")))?;
         print_line(&format!("  repeat: {}", failure.repeat))?;
     }
+    if let unlisted @ 1.. = summary.failed - summary.failures.len() {
+        print_line(&format!("{unlisted} more worlds failed"))?;
+    }
+
     let WorldsSummary { worlds, failed, events, hash, .. } = summary;
     print_line(&format!("worlds  {worlds}"))?;
     print_line(&format!("failed  {failed}"))?;
@@ -94,6 +117,9 @@ pub struct ReplayArgs {
 /// Virtual time between two steps of the progress bar.
 const STEP_MS: u64 = 1_000;
 
+/// The most blocks and payments that all nodes of a replay store together. Each takes about 500 bytes.
+const MAX_STORED: u64 = 2_000_000;
+
 /// With more nodes on a branch, a line has their number instead of their names.
 const MOST_NAMES: usize = 10;
 
@@ -104,6 +130,7 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<(), Error> {
     let mut record = Record::default();
     let bar = progress_bar("seconds", story.look_at_ms.div_ceil(STEP_MS), args.json);
     for ms in (0..story.look_at_ms).step_by(usize::try_from(STEP_MS).unwrap_or(1)) {
+        check_size(&play, story.look_at_ms)?;
         play.run_until(ms);
         record.follow(&mut play);
         bar.inc(1);
@@ -123,6 +150,23 @@ pub(super) fn replay(args: &ReplayArgs) -> Result<(), Error> {
         lines::say(OTHER_WORLD);
     }
     if args.json { print_json(&replayed) } else { print_world(&replayed.summary) }
+}
+
+/// Refuses a world that would not fit into the memory at its end. Miners may be faster than the link's settings say.
+fn check_size(play: &Play, end_ms: u64) -> Result<(), Error> {
+    let settings = play.settings();
+    let expected_blocks = end_ms / (1_000 * u64::from(settings.spacing_seconds.max(1)));
+    let blocks = expected_blocks.max(play.world().blocks_mined());
+    let payments = end_ms * u64::from(settings.payments_a_minute) / 60_000;
+
+    let nodes = settings.nodes;
+    if (blocks + payments) * nodes as u64 <= MAX_STORED {
+        return Ok(());
+    }
+    let error = Error::bad(format!(
+        "each of the {nodes} nodes would store {blocks} blocks and {payments} payments; a replay holds at most {MAX_STORED} in all"
+    ));
+    Err(error.with_hint("choose an earlier time with at=, or fewer nodes or payments"))
 }
 
 const OTHER_WORLD: &str = "\

@@ -26,6 +26,9 @@ pub const MAX_CONFIRMATIONS: u32 = 100;
 /// Time before the first moment that counts. By then there has been a block, except in one run of 10¹⁷.
 const WARM_UP: f64 = 40.0;
 
+/// A chain takes about 40 bytes for each block, so a longer run consists of several chains.
+const MAX_CHAIN_BLOCKS: u64 = 500_000;
+
 /// Times for which the plot shows the share of shorter intervals.
 const PLOTTED: [f64; 10] = [0.1, 0.25, 0.5, 0.75, 1.0, 1.5, 2.0, 3.0, 4.0, 5.0];
 
@@ -93,21 +96,13 @@ impl Lab for Intervals {
     fn experiment(&self, _: &u32, run: Run) -> Observed {
         let mut random = run.random();
         let blocks = run.part_of(self.blocks).max(1);
-        let end = blocks as f64;
-        let most = self.confirmations.iter().copied().max().unwrap_or(1) as usize;
-        let chain = Chain::grow(self.miners, end, most, &mut random);
-        let moments: Vec<f64> = (0..blocks).map(|_| random.fraction() * end).collect();
-        let intervals = chain.times[chain.first..].windows(2).take(moments.len()).map(|pair| pair[1] - pair[0]);
-        let around = moments.iter().map(|moment| {
-            let next = chain.after(*moment);
-            chain.times[next] - chain.times[next - 1]
-        });
-        let waits = self.confirmations.iter().map(|count| (*count, self.waits(&chain, &moments, *count)));
-        Observed {
-            waits: waits.collect(),
-            intervals: shares_below(&intervals.collect::<Vec<_>>()),
-            around: shares_below(&around.collect::<Vec<_>>()),
+        let chains = blocks.div_ceil(MAX_CHAIN_BLOCKS);
+
+        let mut mean = self.observe_chain(blocks / chains, &mut random);
+        for count in 2..=chains {
+            mean.include(&self.observe_chain(blocks / chains, &mut random), count);
         }
+        mean
     }
 
     fn row(&self, confirmations: &u32, samples: &[Observed]) -> Row {
@@ -156,7 +151,46 @@ impl Lab for Intervals {
     }
 }
 
+impl Observed {
+    /// Turns the mean of `count - 1` chains into that of `count`.
+    fn include(&mut self, chain: &Observed, count: u64) {
+        let include = |mean: &mut f64, figure: f64| *mean += (figure - *mean) / count as f64;
+
+        for (mean, waits) in self.waits.values_mut().zip(chain.waits.values()) {
+            include(&mut mean.from_a_moment, waits.from_a_moment);
+            include(&mut mean.around, waits.around);
+            include(&mut mean.from_a_block, waits.from_a_block);
+            include(&mut mean.variance, waits.variance);
+            include(&mut mean.block_within, waits.block_within);
+            include(&mut mean.moment_within, waits.moment_within);
+        }
+
+        let shares = self.intervals.iter_mut().chain(&mut self.around);
+        for (mean, share) in shares.zip(chain.intervals.iter().chain(&chain.around)) {
+            include(mean, *share);
+        }
+    }
+}
+
 impl Intervals {
+    fn observe_chain(&self, blocks: u64, random: &mut Random) -> Observed {
+        let end = blocks as f64;
+        let most = self.confirmations.iter().copied().max().unwrap_or(1) as usize;
+        let chain = Chain::grow(self.miners, end, most, random);
+        let moments: Vec<f64> = (0..blocks).map(|_| random.fraction() * end).collect();
+        let intervals = chain.times[chain.first..].windows(2).take(moments.len()).map(|pair| pair[1] - pair[0]);
+        let around = moments.iter().map(|moment| {
+            let next = chain.after(*moment);
+            chain.times[next] - chain.times[next - 1]
+        });
+        let waits = self.confirmations.iter().map(|count| (*count, self.waits(&chain, &moments, *count)));
+        Observed {
+            waits: waits.collect(),
+            intervals: shares_below(&intervals.collect::<Vec<_>>()),
+            around: shares_below(&around.collect::<Vec<_>>()),
+        }
+    }
+
     fn waits(&self, chain: &Chain, moments: &[f64], confirmations: u32) -> Waits {
         let (mut sums, k) = (Waits::default(), confirmations as usize);
         let (mean, limit) = (f64::from(confirmations), self.within * f64::from(confirmations));

@@ -22,6 +22,9 @@ use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, S
 /// The most zero bits that can be asked for: a search takes 16 million hashes.
 pub const MAX_ZERO_BITS: u32 = 24;
 
+/// The most searches for all numbers of zero bits together. Each takes up to 32 bytes of memory.
+pub const MAX_SEARCHES: u64 = 5_000_000;
+
 /// Where the plot ends, in means, and its points for each.
 const PLOT_MEANS: u32 = 5;
 const POINTS_PER_MEAN: u32 = 4;
