@@ -5,7 +5,7 @@ use std::mem::ManuallyDrop;
 
 use tokio::runtime::Builder;
 
-use crate::system::{Stop, StopSignals, has_terminal};
+use crate::system::{StopSignal, StopSignals, end_by, has_terminal};
 use crate::threads;
 
 /// The same as [`on_stop`], for programs that were written when services had a function of their own.
@@ -16,22 +16,38 @@ pub use on_stop as on_stop_of_service;
 /// Without a terminal a hang-up does not count: programs that rotate logs send one to every service.
 pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
     let stops_by_hangup = has_terminal();
+    let mut is_asked = false;
+
+    watch(StopSignals::catch, move |signal| {
+        if signal != StopSignal::Hangup || (stops_by_hangup && !is_asked) {
+            is_asked = true;
+            react();
+        }
+    })
+}
+
+/// For a short command: a signal ends it as it ends any other, but `last_step` runs first. A signal that the caller
+/// ignores stays ignored. The signal itself ends the process, because otherwise a shell would continue its loop.
+#[doc(hidden)]
+pub fn before_ending(last_step: impl Fn() + Send + 'static) -> io::Result<()> {
+    watch(StopSignals::catch_unless_ignored, move |signal| {
+        last_step();
+        end_by(signal);
+    })
+}
+
+fn watch(catch: fn() -> io::Result<StopSignals>, mut react: impl FnMut(StopSignal) + Send + 'static) -> io::Result<()> {
     // It serves until the program ends. If the thread is refused, dropping it inside another runtime would panic.
     let runtime = ManuallyDrop::new(Builder::new_current_thread().enable_io().build()?);
     let mut signals = {
         let _inside = runtime.enter();
-        StopSignals::catch()?
+        catch()?
     };
-    let wait = move || {
-        let mut is_asked = false;
+
+    threads::spawn("signals", move || {
         loop {
-            let stop = runtime.block_on(signals.wait());
-            if stop == Stop::Asked || (stops_by_hangup && !is_asked) {
-                is_asked = true;
-                react();
-            }
+            react(runtime.block_on(signals.next()));
         }
-    };
-    threads::spawn("signals", wait)?;
+    })?;
     Ok(())
 }

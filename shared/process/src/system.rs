@@ -15,6 +15,8 @@ use self::unix as this;
 #[cfg(windows)]
 use self::windows as this;
 
+#[cfg(feature = "signals")]
+pub(crate) use this::end_by;
 #[cfg(feature = "secrets")]
 pub(crate) use this::keyboard;
 pub use this::{
@@ -46,6 +48,26 @@ pub enum Stop {
     Asked,
     /// Its terminal was closed.
     HungUp,
+}
+
+/// The signal that asks a program to stop, or the same event of a Windows console.
+#[cfg(feature = "signals")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StopSignal {
+    Interrupt,
+    Terminate,
+    Hangup,
+}
+
+#[cfg(feature = "signals")]
+impl StopSignals {
+    /// Waits for the next signal.
+    pub async fn wait(&mut self) -> Stop {
+        match self.next().await {
+            StopSignal::Interrupt | StopSignal::Terminate => Stop::Asked,
+            StopSignal::Hangup => Stop::HungUp,
+        }
+    }
 }
 
 /// A process and the words of its command line.

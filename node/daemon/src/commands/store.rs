@@ -322,16 +322,10 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     }
 }
 
-/// The exit code of a shell's command that Ctrl-C has ended.
-const INTERRUPTED: i32 = 130;
-
 fn remove_copies_when_interrupted() {
     temporary::remove_abandoned();
     // If this fails, the next check removes them.
-    let _ = signals::on_stop(|| {
-        temporary::remove_all_own();
-        std::process::exit(INTERRUPTED);
-    });
+    let _ = signals::before_ending(temporary::remove_all_own);
 }
 
 fn describe(outcome: &Checked) -> String {

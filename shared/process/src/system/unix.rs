@@ -31,6 +31,8 @@ pub use family::{Family, open_output};
 pub use other_user::OtherUser;
 pub(crate) use other_user::{as_owner_of_home, inherit_owner};
 #[cfg(feature = "signals")]
+pub(crate) use stop::end_by;
+#[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
 
 /// The error codes that mean damaged data: an unreadable sector, a missing file, or an impossible offset.

@@ -19,6 +19,9 @@ use super::{CommandLine, End};
 pub(crate) mod keyboard;
 #[cfg(feature = "signals")]
 mod stop;
+mod terminal;
+#[cfg(feature = "signals")]
+pub(crate) use stop::end_by;
 #[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
 

@@ -3,14 +3,11 @@
 //! The system accepts connections for a suspended process, and keeps their requests until it continues. A payment would
 //! then be made long after its command was interrupted. So a harmless request always goes first.
 
+use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Once};
+use std::thread;
 use std::time::Duration;
-use std::{process, thread};
 
-use signal_hook::consts::{SIGINT, SIGTERM};
-use signal_hook::flag;
-use signal_hook::low_level::emulate_default_handler;
 use tally_net::files::{Error, Layout};
 use tally_process::lines::say;
 use tally_process::{signals, threads};
@@ -85,18 +82,9 @@ fn note_later_silence(layout: Layout) {
 
 /// If the system refuses this, Ctrl-C ends the command without the warning.
 fn warn_on_interrupt() {
-    let is_terminated = Arc::new(AtomicBool::new(false));
-    let by_sigterm = Arc::clone(&is_terminated);
-
-    let caught = signals::on_stop(move || {
+    let _ = signals::before_ending(|| {
         if IS_PENDING.load(Ordering::SeqCst) {
             say("warning: the request was sent, and may still be carried out; check before you repeat it");
         }
-
-        // A shell leaves a loop only if the signal itself has ended the command.
-        let signal = if is_terminated.load(Ordering::SeqCst) { SIGTERM } else { SIGINT };
-        let _ = emulate_default_handler(signal);
-        process::exit(128 + signal);
     });
-    let _ = caught.and_then(|()| flag::register(SIGTERM, by_sigterm));
 }

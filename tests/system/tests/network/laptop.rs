@@ -2,10 +2,13 @@
 
 use std::fs::{self, File};
 use std::os::unix::process::ExitStatusExt;
+use std::path::Path;
+use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tally_net::network::Settings;
-use tally_system::network::{Background, Net, PATIENCE, outcome, testnet, until};
+use tally_system::network::{Background, Net, PATIENCE, outcome, programs, testnet, until};
+use tally_testing::unix::in_new_session;
 
 fn send(pid: u32, signal: Signal) {
     kill_process(Pid::from_raw(pid.cast_signed()).expect("a process id"), signal).expect("sent");
@@ -39,9 +42,18 @@ struct Watched {
 
 impl Watched {
     fn start(net: &Net, words: &[&str]) -> Watched {
+        Watched::start_after("", net, words)
+    }
+
+    /// It has no terminal, and ignores no signal unless the shell's `script` says so.
+    fn start_after(script: &str, net: &Net, words: &[&str]) -> Watched {
+        let mut command = in_new_session("sh");
+        command.arg("-c").arg(format!(r#"{script} exec "$0" "$@""#)).arg(programs().join("testnet")).args(words);
+
         let log = tempfile::NamedTempFile::new().expect("a file");
         let output = || File::options().append(true).open(log.path()).expect("opened");
-        let child = testnet(words).arg("--dir").arg(net.layout.dir()).stdout(output()).stderr(output()).spawn();
+        let child =
+            command.stdin(Stdio::null()).arg("--dir").arg(net.layout.dir()).stdout(output()).stderr(output()).spawn();
         Watched { process: Background(child.expect("it starts")), log }
     }
 
@@ -49,9 +61,9 @@ impl Watched {
         until(text, || fs::read_to_string(self.log.path()).expect("readable").contains(text).then_some(()));
     }
 
-    fn interrupt(&mut self) {
-        send(self.process.0.id(), Signal::TERM);
-        assert!(self.process.0.wait().expect("it ends").signal().is_some());
+    fn end_by(&mut self, signal: Signal) {
+        send(self.process.0.id(), signal);
+        assert_eq!(self.process.0.wait().expect("it ends").signal(), Some(signal.as_raw()));
     }
 }
 
@@ -68,7 +80,7 @@ fn a_suspended_up_gets_no_abandoned_payment() {
 
     patient.says("has sent nothing yet");
     abandoned.says("has sent nothing yet");
-    abandoned.interrupt();
+    abandoned.end_by(Signal::TERM);
     drop(suspended);
 
     assert!(patient.process.0.wait().expect("it ends").success());
@@ -76,15 +88,51 @@ fn a_suspended_up_gets_no_abandoned_payment() {
     assert_eq!(net.wallet("bob", &["balance"])["confirmed"], 1003 * 100_000_000_u64);
 }
 
-#[test]
-fn an_interrupted_request_gets_a_warning() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
-
-    let mut mining = Watched::start(&net, &["mine", "--blocks", "100000"]);
+/// Starts a network and a request, and returns when the request waits for its answer.
+fn pending_request(dir: &Path, script: &str) -> (Net, Watched) {
+    let net = Net::up(dir, &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+    let mining = Watched::start_after(script, &net, &["mine", "--blocks", "100000"]);
     until("it has sent its request", || net.client(0).blockchain_info().ok().filter(|info| info.blocks.get() > 0));
-    mining.interrupt();
-    mining.says("may still be carried out");
+    (net, mining)
+}
+
+#[test]
+fn an_interrupted_request_ends_by_its_signal() {
+    for signal in [Signal::INT, Signal::TERM, Signal::HUP] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (_net, mut mining) = pending_request(dir.path(), "");
+
+        mining.end_by(signal);
+        mining.says("may still be carried out");
+    }
+}
+
+#[test]
+fn an_ignored_signal_leaves_a_request_alone() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (_net, mut mining) = pending_request(dir.path(), "trap '' INT;");
+
+    send(mining.process.0.id(), Signal::INT);
+    mining.end_by(Signal::TERM);
+}
+
+#[test]
+fn a_moved_date_survives_the_stop_of_nodes() {
+    const DAY: u32 = 86_400;
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("saved.tar.gz");
+    let net = Net::up(&dir.path().join("net"), &["--nodes", "1", "--hashrate", "0", "--made-for", "1k"]);
+
+    for (days, control) in [(10, ["save", file.to_str().expect("text")]), (20, ["restart", "node-1"])] {
+        net.client(0).set_clock_ahead(days * DAY).expect("allowed");
+        net.control(&control);
+        assert_eq!(net.client(0).clocks().expect("clocks").ahead_seconds, days * DAY, "{control:?}");
+    }
+
+    net.client(0).set_clock_ahead(30 * DAY).expect("allowed");
+    let layout = net.layout.clone();
+    net.end();
+    assert_eq!(Settings::of_existing(&layout).expect("settings").clock_ahead_seconds, 30 * DAY);
 }
 
 #[test]

@@ -1,43 +1,67 @@
-//! Ctrl-C, SIGTERM and SIGHUP. What `nohup` has started ignores SIGHUP, so that it outlives its terminal.
+//! Ctrl-C, SIGTERM and SIGHUP. A caller may ignore some of them for its command: `nohup` ignores SIGHUP, and `&` in a
+//! script ignores SIGINT.
 
-use std::fs;
 use std::future::poll_fn;
-use std::io;
-use std::process::{Command, Stdio};
+use std::process::{self, Command, Stdio};
 use std::task::Poll;
+use std::{fs, io};
 
 use rustix::process::Signal as SystemSignal;
+use signal_hook::low_level::emulate_default_handler;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::system::Stop;
+use crate::system::StopSignal;
+
+const ALL: [StopSignal; 3] = [StopSignal::Interrupt, StopSignal::Terminate, StopSignal::Hangup];
 
 /// The signals that ask this process to stop.
 #[derive(Debug)]
 pub struct StopSignals {
-    signals: Vec<(Signal, Stop)>,
+    signals: Vec<(Signal, StopSignal)>,
 }
 
 impl StopSignals {
-    /// Catches these signals from now on. Call this inside a tokio runtime.
+    /// Catches these signals from now on, except a SIGHUP that is ignored. Call this inside a tokio runtime.
     pub fn catch() -> io::Result<StopSignals> {
-        // This must come before the signals are registered, which would change the answer.
-        let with_hangup = !is_hangup_ignored();
-        let mut signals =
-            vec![(signal(SignalKind::interrupt())?, Stop::Asked), (signal(SignalKind::terminate())?, Stop::Asked)];
-        if with_hangup {
-            signals.push((signal(SignalKind::hangup())?, Stop::HungUp));
+        StopSignals::catch_if(|stop| stop != StopSignal::Hangup || !is_ignored(stop))
+    }
+
+    pub(crate) fn catch_unless_ignored() -> io::Result<StopSignals> {
+        StopSignals::catch_if(|stop| !is_ignored(stop))
+    }
+
+    fn catch_if(is_wanted: fn(StopSignal) -> bool) -> io::Result<StopSignals> {
+        let mut signals = Vec::new();
+        for stop in ALL.into_iter().filter(|stop| is_wanted(*stop)) {
+            signals.push((signal(SignalKind::from_raw(number_of(stop)))?, stop));
         }
         Ok(StopSignals { signals })
     }
 
-    /// Waits for the next signal.
-    pub async fn wait(&mut self) -> Stop {
+    pub(crate) async fn next(&mut self) -> StopSignal {
         poll_fn(|context| {
-            let come = |(signal, stop): &mut (Signal, Stop)| signal.poll_recv(context).is_ready().then_some(*stop);
-            self.signals.iter_mut().find_map(come).map_or(Poll::Pending, Poll::Ready)
+            let received =
+                |(signal, stop): &mut (Signal, StopSignal)| signal.poll_recv(context).is_ready().then_some(*stop);
+            self.signals.iter_mut().find_map(received).map_or(Poll::Pending, Poll::Ready)
         })
         .await
     }
+}
+
+fn number_of(stop: StopSignal) -> i32 {
+    match stop {
+        StopSignal::Interrupt => SystemSignal::INT,
+        StopSignal::Terminate => SystemSignal::TERM,
+        StopSignal::Hangup => SystemSignal::HUP,
+    }
+    .as_raw()
+}
+
+/// Ends this process as if it had not caught the signal.
+pub(crate) fn end_by(stop: StopSignal) -> ! {
+    let _ = emulate_default_handler(number_of(stop));
+    // If that fails, this is the code that a shell shows for the signal.
+    process::exit(128 + number_of(stop))
 }
 
 /// Handles the signal that the system sends when a file grows beyond `ulimit -f`. Unhandled, it would end the process;
@@ -47,22 +71,25 @@ pub fn survive_file_limit() {
     let _ = signal(SignalKind::from_raw(SystemSignal::XFSZ.as_raw()));
 }
 
-fn is_hangup_ignored() -> bool {
+/// Catching a signal changes the answer.
+fn is_ignored(stop: StopSignal) -> bool {
+    let number = number_of(stop);
     match fs::read_to_string("/proc/self/status") {
-        Ok(status) => ignores_hangup(&status),
-        // This is not Linux. A shell inherits the signals that we ignore, and survives its own SIGHUP only then.
+        Ok(status) => is_ignored_in(&status, number),
+        // This is not Linux. A shell inherits the signals that we ignore, and survives its own signal only then.
         Err(_) => {
             let mut shell = Command::new("sh");
-            shell.args(["-c", "kill -HUP $$"]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+            shell.arg("-c").arg(format!("kill -{number} $$"));
+            shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
             shell.status().is_ok_and(|status| status.success())
         }
     }
 }
 
-/// Reads the mask of ignored signals, whose lowest bit is SIGHUP.
-fn ignores_hangup(status: &str) -> bool {
+/// Reads the mask of ignored signals, whose lowest bit is signal 1.
+fn is_ignored_in(status: &str, number: i32) -> bool {
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & 1 == 1)
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask >> (number - 1) & 1 == 1)
 }
 
 #[cfg(test)]
