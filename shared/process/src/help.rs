@@ -14,10 +14,10 @@ use std::path::Path;
 use clap::builder::styling::Style;
 use clap::{Arg, Command};
 use tally_primitives::printable::one_line;
-use terminal_size::{Width, terminal_size};
 
 use crate::table::Table;
 use crate::tally::{PROGRAMS, TALLY};
+use crate::terminal::Size;
 use crate::wrap::fill_lines;
 
 /// Headings, each with the names of its commands or long options. Help lists them in this order.
@@ -55,7 +55,7 @@ fn find(groups: &Groups, name: &str) -> Option<(usize, &'static str)> {
 /// The number of columns for help. Very long lines are hard to read, so only `COLUMNS` can ask for them.
 pub(crate) fn width() -> usize {
     let asked = env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    let of_terminal = || terminal_size().map(|(Width(columns), _)| usize::from(columns).min(120));
+    let of_terminal = || Size::of_any().map(|size| usize::from(size.columns).min(120));
     asked.or_else(of_terminal).unwrap_or(100).max(40)
 }
 

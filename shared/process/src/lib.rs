@@ -17,6 +17,7 @@
 //! | [`disks`] | remembers which directories are on another disk, and notices when that is missing |
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`table`] | aligned columns of text |
+//! | `terminal` | what a terminal can do |
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
@@ -61,6 +62,8 @@ pub mod system;
 pub mod system_manager;
 pub mod table;
 pub mod tally;
+#[doc(hidden)]
+pub mod terminal;
 pub mod testnet;
 pub mod threads;
 pub mod wrap;

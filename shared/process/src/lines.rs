@@ -1,12 +1,15 @@
 //! Lines that a program prints about itself. If nobody can read them, they are lost and the program continues.
 
-use std::env;
-use std::io::{self, IsTerminal, Write};
+use std::fmt::Display;
+use std::io::{self, Write};
 
 use tally_primitives::printable::one_line;
 
 use crate::tally::commands_in;
 use crate::wrap;
+
+#[doc(inline)]
+pub use crate::terminal::is_capable;
 
 /// Begins the further lines of an error. Any other line break comes from quoted text, and becomes a space.
 const CONTINUED: &str = "\n  ";
@@ -64,9 +67,15 @@ pub fn draw(text: &str) {
     let _ = io::stderr().write_all(wrap::for_stderr(text).as_bytes());
 }
 
-/// Whether an output is a terminal that understands escape sequences. Those of editors say that they do not.
-pub fn is_capable(output: &impl IsTerminal) -> bool {
-    output.is_terminal() && env::var_os("TERM").is_none_or(|kind| kind != "dumb")
+/// Draws a line of progress over the last one; an empty text erases it. Returns false if standard error cannot do that:
+/// a log has no use for a bar that moves.
+#[doc(hidden)]
+pub fn draw_progress(text: impl Display) -> bool {
+    let can_redraw = is_capable(&io::stderr());
+    if can_redraw {
+        draw(&format!("{}{text}", wrap::REDRAW));
+    }
+    can_redraw
 }
 
 /// An output for programs that continue when nobody reads it. What cannot be written is lost without an error.

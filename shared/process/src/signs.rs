@@ -1,9 +1,10 @@
 //! The signs with which programs draw coins, chains and bars on a terminal.
 
 use std::borrow::Cow;
-use std::env;
 
 use tally_primitives::flow::CoinState;
+
+use crate::terminal::has_unicode;
 
 /// Each sign, and the ASCII sign that takes its place. Both are one column wide.
 const ASCII: [(&str, char); 15] = [
@@ -46,12 +47,6 @@ pub fn bar(share: f64, columns: u8) -> String {
 /// A drawing as the terminal can show it: in ASCII, unless the locale has UTF-8.
 pub fn shown(drawing: &str) -> Cow<'_, str> {
     if has_unicode() { drawing.into() } else { in_ascii(drawing).into() }
-}
-
-pub(crate) fn has_unicode() -> bool {
-    let mut values = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(env::var_os);
-    let locale = values.find(|value| !value.is_empty()).unwrap_or_default();
-    cfg!(windows) || locale.to_string_lossy().to_ascii_lowercase().replace('-', "").contains("utf8")
 }
 
 fn in_ascii(drawing: &str) -> String {

@@ -5,14 +5,13 @@
 //! column.
 
 use std::borrow::Cow;
-use std::io;
 
 use serde::de::IgnoredAny;
 use tally_primitives::printable::one_line;
-use terminal_size::{Height, Width, terminal_size_of};
 
+use crate::table;
 use crate::tally::{PROGRAMS, TALLY};
-use crate::{signs, table};
+use crate::terminal::{Size, has_unicode};
 
 /// These stay alone at the left edge: the further lines of their message are indented.
 const LABELS: [&str; 4] = ["error: ", "hint: ", "warning: ", "note: "];
@@ -24,23 +23,23 @@ const GAP: &str = "  ";
 const MIN_COLUMNS: usize = 20;
 
 /// Erases the line. It begins a line of progress, which takes the place of the last one.
-const REDRAW: &str = "\r\x1b[K";
+pub(crate) const REDRAW: &str = "\r\x1b[K";
 
 /// A text for standard output. It stays as it is, unless that is a terminal which knows its width. Without UTF-8, that
 /// also gets three dots for an ellipsis.
 pub fn for_stdout(text: &str) -> Cow<'_, str> {
-    for_terminal(text, terminal_size_of(io::stdout()))
+    for_terminal(text, Size::of_stdout())
 }
 
 /// The same for standard error.
 pub(crate) fn for_stderr(text: &str) -> Cow<'_, str> {
-    for_terminal(text, terminal_size_of(io::stderr()))
+    for_terminal(text, Size::of_stderr())
 }
 
-fn for_terminal(text: &str, size: Option<(Width, Height)>) -> Cow<'_, str> {
-    let Some((Width(columns), _)) = size else { return Cow::Borrowed(text) };
+fn for_terminal(text: &str, size: Option<Size>) -> Cow<'_, str> {
+    let Some(Size { columns, .. }) = size else { return Cow::Borrowed(text) };
 
-    let ellipsis = if signs::has_unicode() || is_json(text) { "…" } else { "..." };
+    let ellipsis = if has_unicode() || is_json(text) { "…" } else { "..." };
     Cow::Owned(to_width(&text.replace('…', ellipsis), columns.into()))
 }
 

@@ -10,12 +10,11 @@ use clap::builder::TypedValueParser;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use tally_primitives::printable;
-use tally_process::lines::{self, is_capable};
 use tally_process::log::{Log, dropped_lines};
 use tally_process::table::{self, Table};
 use tally_process::tally::commands_in;
-use tally_process::{arguments, signals, wrap};
-use terminal_size::{Height, Width, terminal_size_of};
+use tally_process::terminal::{self, has_colours, is_capable};
+use tally_process::{lines, signals, wrap};
 use tracing::Level;
 
 use crate::files::{self, Error};
@@ -131,7 +130,7 @@ impl Colours {
 
     /// Those of standard output, unless the user wants none.
     pub fn of_stdout() -> Colours {
-        Colours::new(is_capable(&io::stdout()) && arguments::variable("NO_COLOR").is_none())
+        Colours::new(has_colours(&io::stdout()))
     }
 
     pub fn faint(self, text: &str) -> String {
@@ -164,8 +163,8 @@ pub struct Size {
 impl Size {
     /// The size of the terminal on standard output, or a common size if it is not known.
     pub fn of_stdout() -> Size {
-        match terminal_size_of(io::stdout()) {
-            Some((Width(columns), Height(rows))) => Size { columns: columns.into(), rows: rows.into() },
+        match terminal::Size::of_stdout() {
+            Some(size) => Size { columns: size.columns.into(), rows: size.rows.into() },
             None => Size { columns: 80, rows: 24 },
         }
     }

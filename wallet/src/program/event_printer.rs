@@ -5,9 +5,10 @@ use std::time::{Duration, Instant};
 
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
+use tally_process::lines::draw_progress;
 
 use super::advice::{AdvisedCommand, ShownTxid, advice_text, for_wallet};
-use super::notices::{Notices, Progress, draw_progress};
+use super::notices::{Notices, Progress};
 use crate::events::{
     Absence, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
     ProgressEvent, SourceEvent, WalletEvent,

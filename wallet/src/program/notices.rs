@@ -3,14 +3,13 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt::Display;
-use std::io::{self, IsTerminal};
 use std::rc::Rc;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
-use tally_process::lines;
+use tally_process::lines::{self, draw_progress};
 use tally_process::tally::commands_in;
 
 /// Where the notices of a command go. Clones share that place.
@@ -79,16 +78,6 @@ impl RecentNotes {
         self.0.truncate(Self::MAX);
         true
     }
-}
-
-/// Draws a line of progress over the last one, if somebody watches: a log has no use for a bar that moves. Returns
-/// whether it has drawn.
-pub(super) fn draw_progress(text: impl Display) -> bool {
-    let is_watched = io::stderr().is_terminal();
-    if is_watched {
-        lines::draw(&format!("\r\x1b[K{text}"));
-    }
-    is_watched
 }
 
 /// Quick work shows no progress.

@@ -1,19 +1,17 @@
 //! Tables. A pipe gets every cell in full, with one line for each row. A terminal gets a table that fits its width.
 
-use std::io;
-
 use tally_primitives::human::ShortId;
 use tally_process::table::Table;
+use tally_process::terminal::Size;
 use tally_process::wrap::{self, fill_lines};
-use terminal_size::{Width, terminal_size_of};
 
 const INDENT: &str = "  ";
 
 /// The table's lines, with the heading first. `>` before a title aligns its column to the right.
 pub fn render<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let table = Columns::new(heading, rows);
-    match terminal_size_of(io::stdout()) {
-        Some((Width(width), _)) => table.fitted_to(width.into(), &wrap::for_stdout("…")),
+    match Size::of_stdout() {
+        Some(size) => table.fitted_to(size.columns.into(), &wrap::for_stdout("…")),
         None => table.layout().lines(),
     }
     .join("\n")

@@ -23,11 +23,8 @@ use super::print;
 use crate::error::MinerError;
 
 pub(super) fn bench(args: &BenchArgs) -> Result<(), MinerError> {
-    let is_watched = lines::is_capable(&io::stderr());
     let show = |line: &str| {
-        if is_watched {
-            lines::draw(&format!("\r\x1b[K{}", signs::shown(line)));
-        }
+        lines::draw_progress(signs::shown(line));
     };
 
     // The testnet has until the end of the measurement to answer.

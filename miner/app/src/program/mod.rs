@@ -17,10 +17,9 @@ use serde_json::json;
 use tally_kernels::{EngineConfig, kernel};
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
-use tally_process::lines::is_capable;
+use tally_process::terminal::{Size, is_capable};
 use tally_process::{arguments, lines, signals, testnet, wrap};
 use tally_rpc::client::Auth;
-use terminal_size::{Width, terminal_size_of};
 
 use crate::error::MinerError;
 use crate::getblocktemplate::{NodeFinder, Nodes, RpcSource, check_address};
@@ -214,7 +213,6 @@ fn report(json: bool) -> Report {
     let terminal = is_capable(&io::stderr()).then(|| Box::new(io::stderr()) as Box<dyn io::Write + Send>);
     let is_status_on_terminal = terminal.is_some() || io::stdout().is_terminal();
 
-    let report = Report::text(out, terminal)
-        .with_columns(|| terminal_size_of(io::stderr()).map_or(0, |(Width(columns), _)| columns.into()));
+    let report = Report::text(out, terminal).with_columns(|| Size::of_stderr().map_or(0, |size| size.columns.into()));
     if is_status_on_terminal { report.with_signs_of_locale() } else { report }
 }

@@ -8,9 +8,8 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle, TermLike};
 use tally_primitives::printable;
 use tally_primitives::sync::lock;
-use tally_process::arguments;
-use tally_process::lines::is_capable;
 use tally_process::log::{Log, dropped_lines};
+use tally_process::terminal::{Size, has_colours, is_capable};
 use tracing::field::Field;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::field::MakeExt;
@@ -30,11 +29,7 @@ pub fn start_logging(config: &LogConfig, bar: &Bar) -> Result<()> {
     // A second start in one process, as in tests, keeps the first subscriber.
     let _ = match config.json {
         true => builder.json().try_init(),
-        false => builder
-            .fmt_fields(safe_fields())
-            .with_ansi(is_capable(&io::stderr()) && arguments::variable("NO_COLOR").is_none())
-            .with_target(false)
-            .try_init(),
+        false => builder.fmt_fields(safe_fields()).with_ansi(has_colours(&io::stderr())).with_target(false).try_init(),
     };
     Ok(())
 }
@@ -180,7 +175,7 @@ impl Terminal {
 
 impl TermLike for Terminal {
     fn width(&self) -> u16 {
-        terminal_size::terminal_size_of(io::stderr()).map_or(80, |(width, _)| width.0)
+        Size::of_stderr().map_or(80, |size| size.columns)
     }
 
     fn move_cursor_up(&self, steps: usize) -> io::Result<()> {

@@ -27,6 +27,7 @@ pub(crate) mod keyboard;
 mod other_user;
 #[cfg(feature = "signals")]
 mod stop;
+mod terminal;
 pub use family::{Family, open_output};
 pub use other_user::OtherUser;
 pub(crate) use other_user::{as_owner_of_home, inherit_owner};
@@ -34,6 +35,7 @@ pub(crate) use other_user::{as_owner_of_home, inherit_owner};
 pub(crate) use stop::end_by;
 #[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
+pub(crate) use terminal::{enable_escapes, has_utf8};
 
 /// The error codes that mean damaged data: an unreadable sector, a missing file, or an impossible offset.
 pub const FAULTS_OF_DATA: &[i32] = &[

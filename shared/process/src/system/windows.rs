@@ -24,6 +24,7 @@ mod terminal;
 pub(crate) use stop::end_by;
 #[cfg(feature = "signals")]
 pub use stop::{StopSignals, survive_file_limit};
+pub(crate) use terminal::{enable_escapes, has_utf8};
 
 /// The error codes that mean damaged data. In this order: no such file, no such path, a checksum of the disk, a place
 /// that cannot be sought, a sector that is not found, a fault while reading, the end of the file, an existing file, a

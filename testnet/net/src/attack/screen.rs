@@ -5,8 +5,9 @@ use std::io::{self, BufRead, IsTerminal, Stdout};
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Instant;
 
-use tally_process::lines::{is_capable, say};
+use tally_process::lines::say;
 use tally_process::signs;
+use tally_process::terminal::is_capable;
 use tally_process::wrap::fill_lines;
 use tally_testnet_core::attack::{AttackState, Verdict};
 use tally_testnet_core::languages::LocalizedMessage;

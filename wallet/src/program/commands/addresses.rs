@@ -13,10 +13,8 @@ use tally_primitives::hash::Txid;
 use tally_primitives::printable::one_line;
 use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint};
 use tally_primitives::units::{Amount, AmountParseError};
-use tally_process::lines::is_capable;
-use tally_process::shell;
-use tally_process::{signs, table};
-use terminal_size::{Width, terminal_size_of};
+use tally_process::terminal::{Size, has_unicode, is_capable};
+use tally_process::{shell, table};
 
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
@@ -181,9 +179,9 @@ fn qr_code(context: &Context, request: &PaymentRequest) -> Option<String> {
     let code = formats::for_terminal(&request.for_code())?;
     let width = table::width(&one_line(code.lines().next()?));
 
-    let need = if signs::shown("█").is_ascii() {
+    let need = if !has_unicode() {
         "a locale with UTF-8".to_owned()
-    } else if terminal_size_of(io::stdout()).is_some_and(|(Width(columns), _)| usize::from(columns) < width) {
+    } else if Size::of_stdout().is_some_and(|size| usize::from(size.columns) < width) {
         format!("a terminal with {width} columns")
     } else {
         return Some(code);

@@ -10,7 +10,6 @@ use tally_primitives::owners::Owners;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
-use tally_process::signs;
 use tally_process::tally::commands_in;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
@@ -137,6 +136,6 @@ pub fn summary(transaction: &Transaction, owners: &Owners) -> String {
     }
 
     let Some(parties) = owners.describe(transaction) else { return format!("{amount} TALLY") };
-    let arrow = if signs::shown("►").is_ascii() { "->" } else { "→" };
+    let arrow = if has_unicode() { "→" } else { "->" };
     format!("{} {amount}", parties.replace('→', arrow))
 }

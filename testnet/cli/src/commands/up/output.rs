@@ -21,11 +21,12 @@ use tally_primitives::units::Height;
 use tally_process::arguments::variable;
 use tally_process::files::is_missing;
 use tally_process::home::usual_testnet;
-use tally_process::lines::{self, is_capable};
+use tally_process::lines;
 use tally_process::log::{Log, dropped_lines};
 use tally_process::shell;
 use tally_process::system::is_background_job;
 use tally_process::tally::commands_in;
+use tally_process::terminal::{has_unicode, is_capable};
 use tally_process::wrap;
 use tally_room::ControlRoom;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
@@ -187,6 +188,7 @@ impl Output {
         self.is_class_shown = true;
         self.say(&format!("Phones join at {address}"));
         if matches!(self.mode, Mode::Live(_))
+            && has_unicode()
             && let Ok(code) = QrCode::with_error_correction_level(&address, EcLevel::L)
         {
             // Black on white, whatever the terminal's own colours are: some phones read nothing else.
