@@ -13,7 +13,7 @@ use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
 use crate::network::{self, people, rules, wallets};
-use crate::nodes::{end_attackers, end_ours, remove_traces, signal};
+use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended, signal};
 
 /// How long an `up` may take to stop. It gives its nodes ten seconds.
 const UP_LIMIT: Duration = Duration::from_secs(20);
@@ -108,6 +108,7 @@ pub fn stop_nodes_in(dir: &Path) -> usize {
 /// file, which may be damaged.
 pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
+    require_ended(layout)?;
     end_attack(layout)?;
     for name in node_names(layout)? {
         // After a move, a node has the old path on its command line. It stops by itself.
@@ -128,6 +129,7 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
     if attackers.is_dir() && !attackers.is_symlink() {
         let attackers = Layout::open(Some(&attackers))?;
         end_attackers(&attackers, NODE_LIMIT);
+        require_ended(&attackers)?;
         if network::refuse_strangers(&attackers).is_ok() {
             fs::remove_dir_all(attackers.dir()).map_err(Error::file("remove", attackers.dir()))?;
         }

@@ -9,7 +9,7 @@ use tally_net::cleanup::{added_wallets, clean_up, delete, delete_added, stop_nod
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, FIRST_OWNERS, Layout};
 use tally_net::network::{self};
-use tally_net::nodes::our_processes;
+use tally_net::nodes::{our_processes, require_ended};
 use tally_net::terminal::{confirm, print_json, print_line};
 use tally_primitives::printable::one_line;
 use tally_process::files::{FileLock, is_held};
@@ -66,6 +66,7 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
     if let Err(error) = layout.check() {
         let _lock = is_up.then(|| take_over(&layout)).transpose()?;
         stop_nodes_in(layout.dir());
+        require_ended(&layout)?;
         say(&one_line(&format!("note: {error}; other commands need --trust-dir")));
         return report(args, running, false, text);
     }
@@ -116,6 +117,7 @@ fn delete_remaining_wallets(args: &DownArgs, layout: &Layout, mut text: String) 
 /// Nodes outlive their directory for a moment, and those of earlier versions forever.
 fn stop_without_directory(args: &DownArgs, dir: &Path) -> Result<(), Error> {
     let stopped = stop_nodes_in(dir);
+    Layout::unopened(dir).iter().try_for_each(require_ended)?;
     if stopped > 0 {
         return report(args, stopped, false, format!("stopped {} of {}", counted(stopped, "node"), dir.display()));
     }

@@ -110,7 +110,8 @@ impl Layout {
     }
 
     /// A directory that may no longer exist, only to find the processes that have its path on their command lines.
-    pub(crate) fn unopened(dir: &Path) -> Option<Layout> {
+    #[doc(hidden)]
+    pub fn unopened(dir: &Path) -> Option<Layout> {
         let dir = std::path::absolute(dir).ok()?;
         let real = |above: &Path| Some(real_path(above).ok()?.join(dir.strip_prefix(above).ok()?));
         Some(Layout { dir: dir.ancestors().find_map(real)?, is_trusted: false, watched_lock: None })

@@ -32,6 +32,8 @@ pub use cables::{Cable, Wiring, delay};
 pub use homes::Homes;
 pub use links::{Health, Watch, client, client_with, missing, patient_client, raw_block, set_date_of_all};
 pub use plan::{Mining, Plan, Ports};
+#[doc(hidden)]
+pub use processes::require_ended;
 pub use processes::{end_attackers, end_child, end_ours, our_processes, signal};
 
 /// How long a node may take to close its store before it is killed.

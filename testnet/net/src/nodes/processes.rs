@@ -11,9 +11,12 @@ use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology;
 
 use super::client_with;
-use crate::files::Layout;
+use crate::files::{Error, Layout};
 
 pub use tally_process::system::{End, signal};
+
+/// A killed process is gone within this time, unless it waits for a disk that hangs.
+const KILL_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OurProcess {
@@ -36,32 +39,49 @@ pub fn process_of(layout: &Layout, node: &str) -> Option<u32> {
 }
 
 /// Asks all nodes of this network to end, and kills those that take longer than `limit`. Returns all that it found.
+/// Some may still run then, such as those of another user.
 pub fn end_ours(layout: &Layout, limit: Duration) -> Vec<OurProcess> {
     let found = our_processes(layout);
-    for process in &found {
-        ask_to_stop(layout, &process.node, process.pid);
-    }
+    let asked = found.iter().filter(|process| ask_to_stop(layout, &process.node, process.pid));
+    let slow = wait_for_end(layout, asked.collect(), limit);
+
+    let killed = slow.into_iter().filter(|process| signal(process.pid, End::Kill));
+    wait_for_end(layout, killed.collect(), KILL_LIMIT);
+    found
+}
+
+/// Returns the processes that still run after `limit`.
+fn wait_for_end<'a>(layout: &Layout, mut awaited: Vec<&'a OurProcess>, limit: Duration) -> Vec<&'a OurProcess> {
     let end = Instant::now() + limit;
-    loop {
-        let left = our_processes(layout);
-        if left.is_empty() {
-            return found;
-        }
-        if Instant::now() >= end {
-            for process in &left {
-                signal(process.pid, End::Kill);
-            }
+    while !awaited.is_empty() {
+        let running = our_processes(layout);
+        awaited.retain(|process| running.contains(process));
+        if awaited.is_empty() || Instant::now() >= end {
+            break;
         }
         std::thread::sleep(Duration::from_millis(20));
     }
+    awaited
+}
+
+/// Fails if [`end_ours`] has left a node running, and names its process.
+#[doc(hidden)]
+pub fn require_ended(layout: &Layout) -> Result<(), Error> {
+    let left = our_processes(layout);
+    if left.is_empty() {
+        return Ok(());
+    }
+
+    let names = Vec::from_iter(left.iter().map(|process| format!("{} (pid {})", process.node, process.pid)));
+    let pids = Vec::from_iter(left.iter().map(|process| process.pid.to_string()));
+    let error = Error::other(format!("cannot stop {} in {}", names.join(", "), layout.dir().display()));
+    Err(error.with_hint(&format!("another user may have started it: as that user or as root, kill {}", pids.join(" "))))
 }
 
 /// Asks a node to save its mempool and to end. Windows has no signal for that, so there it gets the RPC call `stop`,
-/// and is killed only if that fails.
-pub(crate) fn ask_to_stop(layout: &Layout, node: &str, pid: u32) {
-    if !(cfg!(windows) && stop_over_rpc(layout, node, pid)) {
-        signal(pid, End::Ask);
-    }
+/// and is killed only if that fails. Returns false if the node is gone, or belongs to another user.
+pub(crate) fn ask_to_stop(layout: &Layout, node: &str, pid: u32) -> bool {
+    (cfg!(windows) && stop_over_rpc(layout, node, pid)) || signal(pid, End::Ask)
 }
 
 /// Returns whether the node has agreed.

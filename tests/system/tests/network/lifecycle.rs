@@ -6,7 +6,8 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
-use tally_testing::isolated;
+use tally_testing::unix::without_threads;
+use tally_testing::{isolated, skip};
 
 fn down(dir: &Path, arguments: &[&str]) -> Command {
     let mut command = testnet(["down", "--json", "--dir"]);
@@ -163,4 +164,23 @@ fn a_dumb_terminal_gets_plain_lines() {
         assert!(stdout.contains("1 node is at block 0."), "{stdout}");
         assert_eq!(stdout.contains('\u{1b}'), is_redrawn, "{kind}: {stdout:?}");
     }
+}
+
+/// Root's stand-in for a node is left over, and an ordinary user may not signal it.
+#[test]
+fn a_node_of_another_user_is_named() {
+    if !rustix::process::geteuid().is_root() {
+        return skip::even_in_ci("only root can become another user");
+    }
+
+    let dir = tempfile::tempdir().expect("a directory");
+    let gone = dir.path().join("net");
+    let mut stand_in = Command::new("sh");
+    stand_in.args(["-c", "read -r _", "sh", "--data-dir"]).arg(gone.join("node-1"));
+    let node = Background(stand_in.stdin(Stdio::piped()).spawn().expect("it starts"));
+
+    let mut down = without_threads(programs().join("testnet"));
+    let (code, _, errors) = outcome(down.args(["down", "--dir"]).arg(&gone));
+    assert_eq!(code, 1, "{errors}");
+    assert!(errors.contains(&format!("cannot stop node-1 (pid {})", node.0.id())), "{errors}");
 }

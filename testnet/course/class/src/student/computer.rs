@@ -14,7 +14,7 @@ use tally_net::files::{self, Error, Layout, logs};
 use tally_net::network::wallets::{self, RpcEndpoint};
 use tally_net::network::{self, Addresses, Programs, Wallet, rules};
 use tally_net::nodes::processes::End;
-use tally_net::nodes::{end_ours, signal};
+use tally_net::nodes::{end_ours, require_ended, signal};
 use tally_net::terminal::{Interrupts, print_line};
 use tally_net::web::new_token;
 use tally_primitives::address::Address;
@@ -85,6 +85,7 @@ impl StudentDir {
         let dir = StudentDir { seat, layout, programs, _lock: lock };
         dir.save()?;
         end_ours(&dir.layout, STOP_LIMIT);
+        require_ended(&dir.layout)?;
         Ok(dir)
     }
 
