@@ -67,6 +67,7 @@
 //! | [`names`] | names that somebody has given to addresses |
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
+//! | `payment_request` | payment links |
 //! | [`twins`] | networks that are taken for each other |
 //! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
 //! | [`owners`] | the names of payers and recipients, where they are known |
@@ -95,6 +96,8 @@ pub mod miner_name;
 pub mod names;
 pub mod owners;
 pub mod params;
+#[doc(hidden)]
+pub mod payment_request;
 pub mod pow;
 pub mod printable;
 pub mod random;

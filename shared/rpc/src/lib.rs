@@ -24,6 +24,7 @@
 //! | [`token`] | tokens that expire, and the key for them |
 //! | [`transaction`] | results about transactions |
 //! | [`fate`] | what a search finds, and what has become of a transaction |
+//! | `query` | reads what people type or paste into a search |
 //! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`chain`] | results about blocks and the coin set |
 //! | [`mempool`] | results about waiting transactions |
@@ -59,6 +60,8 @@ pub mod node_log;
 pub mod outbid;
 #[cfg(feature = "client")]
 pub mod own_node;
+#[doc(hidden)]
+pub mod query;
 pub mod rights;
 pub mod rules;
 pub mod stratum;

@@ -13,7 +13,7 @@
 //!
 //! | modules | what |
 //! |---|---|
-//! | [`payment_request`], [`partial`], [`dates`] | payment links; partially signed transactions; the dates of blocks |
+//! | [`partial`], [`dates`] | partially signed transactions; the dates of blocks |
 //! | `lists`, `withheld`, `error` | lists in messages; coins that cannot be spent now; [`WalletError`] |
 //! | `chain_data` | `ChainData`, and the scan that fills it |
 //! | `wallet` | [`Wallet`] |
@@ -38,7 +38,6 @@ mod lists;
 mod lookup;
 mod notes;
 pub mod partial;
-pub mod payment_request;
 pub mod planner;
 pub mod pricing;
 pub mod removal;

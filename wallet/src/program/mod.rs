@@ -67,7 +67,6 @@ use crate::keys::messages::MessageError;
 use crate::keys::{AccountKeyError, WordsError};
 use crate::orders::{OrderError, OrderId, OrderRef, Status};
 use crate::payments::partial::PartialError;
-use crate::payments::payment_request::UriError;
 use crate::payments::plan::PaymentError;
 use crate::payments::removal::Remedy;
 use crate::payments::{WaitingError, WalletError};
@@ -80,6 +79,7 @@ use commands::{Printed, SweepError};
 use formats::UnreadableFile;
 use options::{Global, parse_send_amount};
 use prompt::PromptError;
+use tally_primitives::payment_request::UriError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
 pub use notices::Notices;
@@ -349,7 +349,7 @@ impl From<UriError> for ProgramError {
     fn from(error: UriError) -> ProgramError {
         match error {
             UriError::Address(error) => error.into(),
-            UriError::Amount { .. } | UriError::Unknown { .. } => ProgramError::Usage { problem: error.to_string() },
+            _ => ProgramError::Usage { problem: error.to_string() },
         }
     }
 }

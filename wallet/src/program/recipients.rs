@@ -8,7 +8,7 @@ use super::options::parse_send_amount;
 use super::{Context, ProgramError, Result};
 use crate::ledger::Label;
 use crate::orders::SendAmount;
-use crate::payments::payment_request::PaymentRequest;
+use tally_primitives::payment_request::PaymentRequest;
 
 #[derive(Debug)]
 pub struct Payee {
@@ -31,7 +31,7 @@ impl Context {
     /// Reads a name, an address or a link of any network.
     pub fn request_in(&self, text: &str) -> Result<PaymentRequest> {
         match text.parse() {
-            Ok(name) => Ok(PaymentRequest { address: self.address_named(&name)?, amount: None }),
+            Ok(name) => Ok(PaymentRequest::new(self.address_named(&name)?, None)),
             Err(_) => text.parse::<PaymentRequest>().map_err(|error| self.with_own_prefix(error.into())),
         }
     }

@@ -16,11 +16,11 @@ use tally_process::shell;
 use super::recipients::Payee;
 use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;
-use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
 use cells::{is_other_unit, is_whole_number, looks_like_number, read_amount};
 use columns::Columns;
 use table::TableRow;
+use tally_primitives::payment_request::PaymentRequest;
 use titles::{Sheet, has_recipient};
 use words::{NOTCH, TOTAL, has_word};
 

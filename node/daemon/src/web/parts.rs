@@ -179,7 +179,7 @@ fn search_form() -> Markup {
     html! {
         form.search role="search" action="/search" {
             label for="q" { "Find a block, transaction or address" }
-            input #q name="q" value="" placeholder="height, start of an id, address or name" autocomplete="off" spellcheck="false" maxlength="200" required;
+            input #q name="q" value="" placeholder="height, start of an id, address or name" autocomplete="off" spellcheck="false" maxlength="8000" required;
             button { "Find" }
         }
     }

@@ -20,7 +20,6 @@ use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
 use crate::ledger::{ChangeSet, CoinStatus, CountedImport, GAP_LIMIT, Label, export_labels};
 use crate::payments::history::relabel_addresses;
-use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::PaymentError;
 use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
 use crate::program::formats::{self, render, text_or};
@@ -28,6 +27,7 @@ use crate::program::ids::{TypedCoin, TypedTxid};
 use crate::program::options::pasted;
 use crate::program::{Context, ProgramError, Result};
 use crate::sources::{NodesError, Scope};
+use tally_primitives::payment_request::PaymentRequest;
 
 #[derive(Debug, Args)]
 pub struct AddressArgs {
@@ -159,7 +159,7 @@ pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
         }
     };
 
-    let request = PaymentRequest { address: address.clone(), amount };
+    let request = PaymentRequest::new(address.clone(), amount);
     let uri = request.to_string();
     // A file or another program has no use for a picture.
     let is_shown = !options.no_qr && !context.json && is_capable(&io::stdout());

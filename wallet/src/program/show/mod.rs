@@ -25,10 +25,10 @@ use tally_process::{lines, wrap};
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::fate::Found;
+use tally_rpc::query::{Kind, Query, as_id};
 
 use super::wait::{WaitArgs, WaitError};
 use super::{Code, ProgramError};
-use query::{Kind, Query};
 use source::{Source, SourceArgs};
 
 const MAX_ROWS: usize = 20;
@@ -129,11 +129,12 @@ fn other_testnets(error: &ShowError, words: &[OsString]) -> Option<String> {
 fn run(args: &ShowArgs) -> Result<Shown> {
     let source = Source::choose(&args.source)?;
     let words = Vec::from_iter(args.what.iter().chain(&args.more_words).cloned());
-    let query = query::read(&words, |name| source.testnet.as_ref()?.address_of(name))?;
+    let address_of = |name: &str| source.testnet.as_ref()?.address_of(name);
+    let query = query::read(&words, |name| address_of(name).is_some())?;
 
     if args.waiting.wait.is_some() {
         let id = match query {
-            Query::Search { text, kind: Kind::Any | Kind::Transaction } => Some(query::as_id(&text)),
+            Query::Search { text, kind: Kind::Any | Kind::Transaction } => Some(as_id(&text)),
             _ => None,
         };
         return waiting::wait_for(source, id.as_deref(), args.waiting);
@@ -145,7 +146,10 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         _ if args.raw => return Err(raw::needs_bytes()),
         Query::Overview => return blocks::overview(&source),
         Query::Mempool => return mempool::mempool(&source),
-        Query::Person(address) => return coins::of_person(&source, &address, args.json),
+        Query::Person(name) => match address_of(&name) {
+            Some(address) => return coins::of_person(&source, &address, args.json),
+            None => search(&source, &name)?,
+        },
         Query::Raw(hex) => return raw::check(&source, &hex),
     };
     if args.raw {
@@ -174,21 +178,10 @@ fn search_for(kind: Kind, source: &Source, text: &str) -> Result<Found> {
         answer => answer?,
     };
 
-    let is_wanted = |found: &&Found| match kind {
-        Kind::Any => true,
-        Kind::Block => matches!(found, Found::Block(_)),
-        Kind::Transaction => matches!(found, Found::Transaction(_) | Found::Coin(_)),
-    };
-    let wanted: Vec<&Found> = found.iter().filter(is_wanted).collect();
-    let problem = match wanted[..] {
-        [only] => return Ok(only.clone()),
-        [] if kind == Kind::Block => "is not a block. It fits",
-        [] => "is not a transaction. It fits",
-        _ => "fits several things. Give more digits. It fits at least",
-    };
-
-    let list: Vec<String> = found.iter().map(Found::to_string).collect();
-    Err(ShowError::NotFound(format!("{text} {problem}:\n  {}", list.join("\n  "))))
+    kind.choose(text, &found).cloned().map_err(|problem| {
+        let list = Vec::from_iter(found.iter().map(Found::to_string));
+        ShowError::NotFound(format!("{problem}:\n  {}", list.join("\n  ")))
+    })
 }
 
 /// The search accepts an id in this form.

@@ -3,9 +3,9 @@
 use tally_primitives::names::Names;
 
 use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};
-use crate::payments::payment_request::PaymentRequest;
 use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
+use tally_primitives::payment_request::PaymentRequest;
 
 /// A shorter word is not an address, even a mistyped one.
 const SHORTEST_ADDRESS: usize = 30;

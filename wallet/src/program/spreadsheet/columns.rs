@@ -9,8 +9,8 @@ use super::table::TableRow;
 use super::titles::check_unit;
 use super::words::{ACCOUNT, AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, PERSON, QUANTITY};
 use super::words::{RECIPIENT, TOTAL, UNIT, count_others, has_date, has_word, names_currency, words};
-use crate::payments::payment_request::PaymentRequest;
 use crate::program::Notices;
+use tally_primitives::payment_request::PaymentRequest;
 
 /// Where the parts of a payment are in a row.
 pub struct Columns {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::printable::quoted;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 use tally_rpc::arguments::Arguments;
@@ -36,9 +37,6 @@ const ROWS_READ: usize = 500_000;
 const DISTINCT_DIGITS: usize = 8;
 
 const MAX_FOUND: usize = 10;
-
-/// An error repeats at most this much of the text.
-const MAX_LETTERS: usize = 100;
 
 /// A shortened id: the first digits, or the first and the last ones with dots in between, as the pages show them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,15 +143,14 @@ pub(crate) async fn find_all(context: &Context, text: &str) -> Result<Vec<Found>
         return Ok(found);
     }
 
-    let short: String = text.chars().take(MAX_LETTERS).collect();
-    let dots = if short.len() < text.len() { "…" } else { "" };
+    let short = quoted(text);
     let problem = match height {
         Some(height) => {
             format!("The chain has no block {height}: its tip is {}.", context.node.chain_status()?.tip.height)
         }
         None if text.parse::<Txid>().is_ok() => format!("This node knows no block and no transaction {text}."),
-        None if coin.is_some() => format!("This node knows no coin {short}{dots}. Outputs are numbered from 0."),
-        None => format!("Nothing found for “{short}{dots}”. {advice}"),
+        None if coin.is_some() => format!("This node knows no coin {short}. Outputs are numbered from 0."),
+        None => format!("Nothing found for “{short}”. {advice}"),
     };
     Err(not_found_within(&problem, limit))
 }

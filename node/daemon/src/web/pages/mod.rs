@@ -10,6 +10,7 @@ mod bytes;
 mod mempool;
 mod overview;
 mod person;
+mod search;
 mod spender;
 mod story;
 mod transaction;
@@ -24,19 +25,16 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use axum::routing::{MethodRouter, get};
-use maud::{Markup, html};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use tally_primitives::names::{self, Names};
 use tally_primitives::owners::Owners;
 use tally_process::files;
 use tally_process::testnet::address_list;
-use tally_rpc::fate::Found;
 use tokio::sync::Semaphore;
 
-use super::parts::{self, Failure, Format, FoundDamage, Page, Result, refuse, respond};
+use super::parts::{Failure, Format, FoundDamage, Result, refuse, respond};
 use crate::machine::task::blocking;
 use crate::rpc::Context;
-use crate::rpc::methods::search;
 use mempool::Pool;
 
 /// Maximum number of pages that are made at the same time. There are more threads that read the disk, so RPC always
@@ -134,7 +132,7 @@ async fn explore(
         ["mempool"] => respond(network, format, mempool::read(&app).await),
         ["peers"] => respond(network, format, overview::read_peers(&app).await),
         ["forks"] => respond(network, format, overview::read_forks(&app).await),
-        ["search"] => respond(network, format, read_search(&app, &asked.q).await),
+        ["search"] => respond(network, format, search::read(&app, &asked.q).await),
         _ => refuse(network, format, Failure::unknown(format!("There is no page {path}."))),
     };
     if let Some(FoundDamage(what)) = response.extensions().get() {
@@ -146,63 +144,4 @@ async fn explore(
 async fn refuse_method(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
     let failure = Failure::new(StatusCode::METHOD_NOT_ALLOWED, "The explorer only accepts GET requests.");
     refuse(&app.context.params.name, Format::wanted(&headers), failure)
-}
-
-/// The page that was found. HTML redirects to it, JSON has its path.
-#[derive(Serialize)]
-struct SearchPage {
-    kind: ItemKind,
-    path: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum ItemKind {
-    Block,
-    Transaction,
-    Coin,
-    Address,
-}
-
-async fn read_search(app: &App, asked: &str) -> Result<SearchPage> {
-    let asked = asked.trim();
-    let names = app.names().await?;
-    let named = asked.parse().map(|name| names.addresses_of(&name)).unwrap_or_default();
-    let found = match named[..] {
-        [] => search::find_all(&app.context, asked).await?,
-        _ => named.into_iter().cloned().map(Found::Address).collect(),
-    };
-
-    let (kind, path) = match &found[..] {
-        [Found::Block(hash)] => {
-            let hash = *hash;
-            let height = app.context.ask(move |chain| chain.height_of(&hash)).await?;
-            let typed = height.filter(|_| height == parts::height(asked));
-            (ItemKind::Block, typed.map_or_else(|| format!("/block/{hash}"), |height| format!("/block/{height}")))
-        }
-        [Found::Transaction(txid)] => (ItemKind::Transaction, parts::transaction_path(txid, None)),
-        [Found::Coin(coin)] => (ItemKind::Coin, parts::coin_path(coin)),
-        [Found::Address(address)] => (ItemKind::Address, format!("/address/{address}")),
-        several => {
-            let list = several.iter().map(Found::to_string).collect::<Vec<_>>().join(", ");
-            return Err(Failure::unknown(format!(
-                "“{asked}” fits several things, at least these: {list}. Give more digits."
-            )));
-        }
-    };
-    Ok(SearchPage { kind, path })
-}
-
-impl Page for SearchPage {
-    fn title(&self) -> String {
-        "Found".to_owned()
-    }
-
-    fn elsewhere(&self) -> Option<&str> {
-        Some(&self.path)
-    }
-
-    fn content(&self) -> Markup {
-        html! { a href=(self.path) { (self.path) } }
-    }
 }

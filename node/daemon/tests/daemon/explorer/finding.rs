@@ -50,6 +50,18 @@ fn a_search_leads_to_its_page() {
         (txid.to_string(), "transaction", format!("/tx/{txid}")),
         (somebody().to_string(), "address", format!("/address/{}", somebody())),
         (format!("+{hash}++"), "block", format!("/block/{hash}")),
+        ("%231".to_owned(), "block", "/block/1".to_owned()),
+        ("Block+1".to_owned(), "block", "/block/1".to_owned()),
+        ("genesis".to_owned(), "block", "/block/0".to_owned()),
+        ("tip".to_owned(), "block", format!("/block/{hash}")),
+        ("mempool".to_owned(), "mempool", "/mempool".to_owned()),
+        (format!("tx+%220x{txid}%22"), "transaction", format!("/tx/{txid}")),
+        (
+            node.call("getblock", &[json!(hash), json!(0)]).as_str().unwrap().to_owned(),
+            "block",
+            format!("/block/{hash}"),
+        ),
+        (format!("tallystick:{}%3Famount=2", somebody()), "address", format!("/address/{}", somebody())),
     ];
     for (asked, kind, path) in cases {
         let answer = get(&node, &format!("/search?q={asked}"));

@@ -1,14 +1,12 @@
 use std::fs;
 
-use super::{Kind, Query, read};
+use tally_rpc::query::Query;
+
+use super::read;
 
 fn query(arguments: &[&str]) -> Result<Query, String> {
     let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
-    read(&arguments, |_| None).map_err(|error| error.to_string())
-}
-
-fn search(text: &str, kind: Kind) -> Result<Query, String> {
-    Ok(Query::Search { text: text.to_owned(), kind })
+    read(&arguments, |_| false).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -53,39 +51,5 @@ fn a_file_with_secrets_is_neither_sent_nor_quoted() {
     for secret in [phrase, wallet, "correct-horse".to_owned(), format!("{} is my key", "01ab".repeat(20))] {
         fs::write(&path, secret).unwrap();
         assert_eq!(query(&[name]), Err(format!("{name} does not hold hex, an id, a height or an address")));
-    }
-}
-
-#[test]
-fn a_whole_id_is_found_under_any_name() {
-    let id = "01ab".repeat(16);
-    assert_eq!(query(&["tx", &id]), search(&id, Kind::Any));
-}
-
-#[test]
-fn heights_are_read_as_pages_write_them() {
-    for arguments in [&["#1065"][..], &["# 1065"], &["block", "#1,065"], &["Block 1065,"]] {
-        assert_eq!(query(arguments), search("1065", Kind::Block), "{arguments:?}");
-    }
-    assert_eq!(query(&["1065"]), search("1065", Kind::Any));
-    assert_eq!(query(&["block"]), Ok(Query::Tip));
-}
-
-#[test]
-fn an_id_is_never_a_height() {
-    assert_eq!(query(&["tx", "1065"]), search("1065…", Kind::Transaction));
-    assert_eq!(query(&["tx", "latest"]), search("latest", Kind::Transaction));
-    assert_eq!(query(&["0x1065"]), search("1065…", Kind::Any));
-    assert_eq!(query(&["0xc9a6:1"]), search("c9a6:1", Kind::Any));
-
-    for arguments in [&["tx", "12"][..], &["0x10"]] {
-        assert!(query(arguments).unwrap_err().contains("too short for an id"), "{arguments:?}");
-    }
-}
-
-#[test]
-fn two_short_words_are_not_joined() {
-    for arguments in [&["5", "6"][..], &["5 6"], &["block", "5", "6"], &["c9a6", "bob"]] {
-        assert!(query(arguments).unwrap_err().starts_with("name one thing"), "{arguments:?}");
     }
 }

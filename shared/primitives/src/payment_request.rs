@@ -3,20 +3,22 @@
 use core::fmt;
 use core::str::FromStr;
 
-use tally_primitives::address::{Address, AddressError};
-use tally_primitives::params::Params;
-use tally_primitives::text::is_invisible;
-use tally_primitives::units::Amount;
+use crate::address::{Address, AddressError};
+use crate::params::Params;
+use crate::text::is_invisible;
+use crate::units::Amount;
 
 const SCHEME: &str = "tallystick:";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct PaymentRequest {
     pub address: Address,
     pub amount: Option<Amount>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum UriError {
     #[error(transparent)]
     Address(#[from] AddressError),
@@ -31,6 +33,10 @@ fn comma_note(text: &str) -> &'static str {
 }
 
 impl PaymentRequest {
+    pub fn new(address: Address, amount: Option<Amount>) -> PaymentRequest {
+        PaymentRequest { address, amount }
+    }
+
     /// Refuses addresses of other networks.
     pub fn parse_for(text: &str, params: &Params) -> Result<PaymentRequest, UriError> {
         read(text, |address| Address::parse_for(address, params))
