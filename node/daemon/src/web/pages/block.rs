@@ -15,6 +15,7 @@ use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::chain::HeaderInfo;
 
+use super::branch::Reason;
 use super::{App, Asked};
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
@@ -28,6 +29,8 @@ pub(super) struct BlockPage {
     #[serde(flatten)]
     header: HeaderInfo,
     fate: ChainStatus,
+    #[serde(skip)]
+    reason: Option<Reason>,
     /// Whether the block was deleted, or never stored.
     #[serde(skip)]
     is_pruned: bool,
@@ -39,8 +42,21 @@ pub(super) struct BlockPage {
 #[serde(rename_all = "kebab-case")]
 enum ChainStatus {
     Active,
+    /// Its chain has more work than the active one, and is not connected yet.
+    Pending,
     Stale,
     Invalid,
+}
+
+impl ChainStatus {
+    /// The state of the coins that such a block makes.
+    fn coin_state(self) -> CoinState {
+        match self {
+            ChainStatus::Active => CoinState::Unspent,
+            ChainStatus::Pending => CoinState::Waiting,
+            ChainStatus::Stale | ChainStatus::Invalid => CoinState::Lost,
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -80,7 +96,7 @@ struct Row {
 
 pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage> {
     let context = &app.context;
-    let (header, fate) = if let Some(height) = parts::height(id) {
+    let mut page = if let Some(height) = parts::height(id) {
         let found = context.ask(move |chain| about(chain, &chain.block_at(height)?)).await?;
         found.ok_or_else(|| Failure::unknown(format!("The chain has no block {height} yet.")))?
     } else {
@@ -89,9 +105,9 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
         let found = context.ask(move |chain| about(chain, &hash)).await?;
         found.ok_or_else(|| Failure::unknown(format!("This node knows no block {hash}.")))?
     };
-    let hash = header.hash;
-    let is_pruned = header.height < context.store.blocks_from();
-    let mut page = BlockPage { header, fate, is_pruned, body: None };
+
+    let hash = page.header.hash;
+    page.is_pruned = page.header.height < context.store.blocks_from();
     if let Some(block) = body(context, hash).await? {
         page.header.n_tx = block.transactions.len() as u64;
         // A block that was never connected has no undo data, and a block without payments needs none.
@@ -104,17 +120,18 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
     Ok(page)
 }
 
-fn about(chain: &Chain, hash: &BlockHash) -> Option<(HeaderInfo, ChainStatus)> {
+/// The page as far as the chain knows it, without the store.
+fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
     let header = header_info(chain, hash)?;
-    let invalid = chain.index().entry(hash).is_some_and(|entry| entry.is_invalid());
-    let fate = if header.confirmations >= 0 {
-        ChainStatus::Active
-    } else if invalid {
-        ChainStatus::Invalid
-    } else {
-        ChainStatus::Stale
+    let reason = Reason::of(chain, hash);
+
+    let fate = match reason {
+        Some(reason) if reason.is_stale() => ChainStatus::Stale,
+        Some(_) => ChainStatus::Pending,
+        None if header.confirmations >= 0 => ChainStatus::Active,
+        None => ChainStatus::Invalid,
     };
-    Some((header, fate))
+    Some(BlockPage { header, fate, reason, is_pruned: false, body: None })
 }
 
 impl Body {
@@ -174,7 +191,7 @@ impl Page for BlockPage {
             (self.around())
             (self.verdict())
             @if let Some(body) = self.body.as_ref().filter(|body| !body.pieces.first.is_empty()) {
-                @let state = if self.fate == ChainStatus::Active { CoinState::Unspent } else { CoinState::Lost };
+                @let state = self.fate.coin_state();
                 (parts::drawing(&body.pieces, state, self.elsewhere_in()))
             }
             (self.fields())
@@ -210,8 +227,8 @@ impl BlockPage {
                 ChainStatus::Active => {
                     p { span.good { "In the active chain" } ", " (parts::count(usize::try_from(self.header.confirmations).unwrap_or(0), "confirmation")) "." }
                 }
-                ChainStatus::Stale => {
-                    p.warn { "Not in the active chain: another chain has more work. " a href="/forks" { "All branches" } }
+                ChainStatus::Pending | ChainStatus::Stale => {
+                    p.warn { "Not in the active chain: " (self.reason.map_or("", Reason::explanation)) " " a href="/forks" { "All branches" } }
                 }
                 ChainStatus::Invalid => {
                     p.bad { "Invalid: this block or one of its ancestors breaks a rule, or was marked as invalid manually. " a href="/forks" { "All branches" } }

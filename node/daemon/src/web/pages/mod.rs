@@ -6,6 +6,7 @@
 
 mod address;
 mod block;
+mod branch;
 mod bytes;
 mod mempool;
 mod overview;

@@ -19,6 +19,7 @@ use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_rpc::chain::{ChainTip, ChainTipStatus, DeploymentInfo, SignalStatistics};
 use tally_rpc::network::ConnectionType;
 
+use super::branch::Reason;
 use super::{App, Asked};
 use crate::driver::Core;
 use crate::rpc::methods::chain::{body, difficulty};
@@ -314,6 +315,8 @@ struct Branch {
     #[serde(flatten)]
     tip: ChainTip,
     chainwork: Work,
+    #[serde(skip)]
+    reason: Option<Reason>,
     /// The last block that the branch has in common with the active chain.
     fork: Option<ForkPoint>,
     /// The highest blocks of the branch, highest first.
@@ -347,21 +350,24 @@ fn branch(chain: &Chain, tip: ChainTip) -> Option<Branch> {
     let blocks = index.ancestry(id).take(own.min(MAX_BLOCKS)).map(|id| index.get(id).hash).collect();
     let fork = tip.height.checked_sub_blocks(tip.branchlen).filter(|_| own > 0);
     let fork = fork.and_then(|height| Some(ForkPoint { height, hash: chain.block_at(height)? }));
-    Some(Branch { chainwork: index.get(id).work, tip, fork, blocks })
+    Some(Branch { chainwork: index.get(id).work, reason: Reason::of(chain, &tip.hash), tip, fork, blocks })
 }
 
-/// The state of a branch in one word, and its explanation. `tip.status` alone is not enough, because it is only about
-/// the last block.
-fn status(tip: &ChainTip) -> (&'static str, &'static str) {
-    match tip.status {
-        ChainTipStatus::Active => ("active", "The chain with the most work, which all nodes follow."),
-        ChainTipStatus::ValidFork => ("stale", "It was the active chain until another one had more work."),
-        ChainTipStatus::ValidHeaders if tip.connectedlen > 0 => {
-            ("stale", "Its lower blocks were in the active chain until another one had more work.")
-        }
-        ChainTipStatus::ValidHeaders => ("never active", "All its blocks are stored, but it never had the most work."),
-        ChainTipStatus::HeadersOnly => ("headers only", "Not all of its blocks have been downloaded."),
+/// The state of a branch in one word, and what the node has done with it. `tip.status` alone is not enough, because it
+/// is only about the last block.
+fn status(branch: &Branch) -> (&'static str, &'static str) {
+    let is_stale = branch.reason.is_some_and(Reason::is_stale);
+
+    match branch.tip.status {
+        ChainTipStatus::Active => ("active", "The chain that this node follows."),
         ChainTipStatus::Invalid => ("invalid", "One of its blocks breaks a rule, or was marked as invalid manually."),
+        ChainTipStatus::HeadersOnly => ("headers only", "Not all of its blocks have been downloaded."),
+        _ if !is_stale => ("pending", "All its blocks are stored."),
+        ChainTipStatus::ValidFork => ("stale", "It was the active chain."),
+        ChainTipStatus::ValidHeaders if branch.tip.connectedlen > 0 => {
+            ("stale", "Its lower blocks were in the active chain.")
+        }
+        ChainTipStatus::ValidHeaders => ("never active", "All its blocks are stored."),
     }
 }
 
@@ -376,10 +382,10 @@ impl Page for ForksPage {
         html! {
             @if self.branches.len() < self.known { p { "The " (self.branches.len()) " highest are listed." } }
             @for branch in &self.branches {
-                @let (word, meaning) = status(&branch.tip);
+                @let (word, meaning) = status(branch);
                 section.panel.branch {
                     h2 { "Height " (branch.tip.height) ", " (word) }
-                    p.faint { (meaning) }
+                    p.faint { (meaning) @if let Some(reason) = branch.reason { " It is not active: " (reason.explanation()) } }
                     dl {
                         dt { "Tip" } dd { (parts::whole_block(&branch.tip.hash)) }
                         @if let Some(fork) = &branch.fork {

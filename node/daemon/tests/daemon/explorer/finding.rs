@@ -123,7 +123,7 @@ fn branches_are_told_apart() {
     let stale = find(&forks["branches"], "hash", &json!(lost.hash()));
     assert_eq!((&stale["status"], &stale["branchlen"]), (&json!("valid-fork"), &json!(1)));
     assert_eq!((&stale["fork"]["height"], &stale["blocks"]), (&json!(0), &json!([lost.hash()])));
-    assert!(html(&node, "/forks").contains("until another one had more work"));
+    assert!(html(&node, "/forks").contains("It was the active chain. It is not active: another chain has more work."));
     let page = html(&node, &format!("/block/{}", lost.hash()));
     assert!(page.contains("Not in the active chain"), "{page}");
     // The payment is back in the mempool, and its page in the stale block says so.
@@ -141,7 +141,13 @@ fn branches_are_told_apart() {
     let stale = find(&forks["branches"], "hash", &json!(successor.hash()));
     assert_eq!((&stale["status"], &stale["connectedlen"]), (&json!("valid-headers"), &json!(1)));
     let page = html(&node, "/forks");
-    assert!(page.contains("were in the active chain until") && !page.contains("never"), "{page}");
+    assert!(page.contains("were in the active chain") && !page.contains("never"), "{page}");
+
+    // Both chains have two blocks, so the reason is the same for the lower block.
+    for path in ["/forks".to_owned(), format!("/block/{}", successor.hash()), format!("/block/{}", lost.hash())] {
+        let page = html(&node, &path);
+        assert!(page.contains("got the other one first") && !page.contains("more work"), "{path}: {page}");
+    }
 
     node.call("invalidateblock", &[json!(winner.hash())]);
     assert!(html(&node, &format!("/block/{}", winner.hash())).contains("marked as invalid manually"));
