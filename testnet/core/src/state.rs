@@ -209,6 +209,17 @@ impl NetworkState {
         lines
     }
 
+    /// The height at which [`NetworkState::lines_without_height`] say that a node is, if they name one.
+    pub fn named_height(&self, node: usize) -> Option<Height> {
+        let groups = match &self.agreement {
+            Agreement::InSync(group) if !self.can_mine() => std::slice::from_ref(group),
+            Agreement::Split { sides: groups } | Agreement::Tied { branches: groups } => groups,
+            Agreement::CatchingUp { behind, height } if !behind.contains(&node) => return Some(*height),
+            _ => return None,
+        };
+        groups.iter().find(|group| group.nodes.contains(&node)).map(|group| group.height)
+    }
+
     pub fn headline(&self) -> Sentence {
         let no_answer = || Sentence::new("condition.no-answer", Value::Null);
         match &self.agreement {

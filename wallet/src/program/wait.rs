@@ -1,5 +1,6 @@
 //! `--wait`: looks at a payment until it has enough confirmations. `wallet send` follows an order, and `tally show` a transaction.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
 
@@ -187,6 +188,9 @@ pub(super) fn poll(
 pub(super) struct Condition {
     pub lines: Vec<String>,
     can_mine: bool,
+    /// The heights that the lines name, by node.
+    #[serde(default)]
+    pub heights: BTreeMap<String, Height>,
 }
 
 pub(super) fn condition(testnet: &LocalTestnet) -> Option<Condition> {
@@ -199,7 +203,7 @@ fn obstacles(testnet: &LocalTestnet) -> Vec<String> {
         return vec![error.to_string()];
     }
     match condition(testnet) {
-        Some(Condition { lines, can_mine: false }) => lines.iter().map(|line| one_line(line)).collect(),
+        Some(Condition { lines, can_mine: false, .. }) => lines.iter().map(|line| one_line(line)).collect(),
         _ => Vec::new(),
     }
 }

@@ -11,6 +11,7 @@ mod steps;
 mod survey;
 mod switch;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -260,8 +261,13 @@ impl Testnet {
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
     pub fn save_condition(&self, state: &NetworkState) {
-        // The reader fills in the height, which would change the file with each block.
-        let condition = json!({ "lines": state.lines_without_height(), "can_mine": state.can_mine() });
+        // The reader fills in the usual height, which would change the file with each block. It compares the others with
+        // its node's, to see whether the lines are out of date.
+        let named_height = |node| Some((topology::node_name(node), state.named_height(node)?));
+        let heights = BTreeMap::from_iter((0..usize::from(self.settings.nodes)).filter_map(named_height));
+        let condition =
+            json!({ "lines": state.lines_without_height(), "can_mine": state.can_mine(), "heights": heights });
+
         let mut saved = lock(&self.saved_condition);
         if saved.as_ref() != Some(&condition) && !self.is_stopping() {
             // The file only explains a wait, so a full disk must not end the network.

@@ -1,5 +1,8 @@
 //! Lists of transactions: the last blocks, and one block.
 
+use std::thread;
+use std::time::{Duration, Instant};
+
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
@@ -11,6 +14,8 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
 use tally_process::tally::commands_in;
+use tally_process::terminal::has_unicode;
+use tally_rpc::chain::BlockchainInfo;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
@@ -21,11 +26,42 @@ use crate::program::{table, wait};
 
 const LAST_BLOCKS: usize = 10;
 
+/// `testnet up` looks at its nodes at least every two seconds.
+const STATE_LIMIT: Duration = Duration::from_secs(3);
+
+const STATE_PAUSE: Duration = Duration::from_millis(20);
+
+/// A node's chain, and what `testnet up` says about the network at that height.
+struct Summary {
+    chain: BlockchainInfo,
+    /// Empty for any other node, and if `up` is not up to date, as after Ctrl-Z.
+    state: Vec<String>,
+}
+
+/// Directly after a block, this waits until `up` has seen it too.
+fn read_summary(source: &Source) -> Result<Summary> {
+    let end = Instant::now() + STATE_LIMIT;
+    loop {
+        let condition = source.testnet.as_ref().and_then(wait::condition);
+        let chain = source.node.blockchain_info()?;
+        let Some(condition) = condition else { return Ok(Summary { chain, state: Vec::new() }) };
+
+        let named = source.local.as_ref().and_then(|node| condition.heights.get(&node.name));
+        if named.is_none_or(|height| *height >= chain.blocks) {
+            let state =
+                condition.lines.iter().map(|line| line.replace("{height}", &chain.blocks.to_string())).collect();
+            return Ok(Summary { chain, state });
+        }
+        if Instant::now() >= end {
+            return Ok(Summary { chain, state: Vec::new() });
+        }
+        thread::sleep(STATE_PAUSE);
+    }
+}
+
 pub fn overview(source: &Source) -> Result<Shown> {
-    let chain = source.node.blockchain_info()?;
+    let Summary { chain, state } = read_summary(source)?;
     let waiting = source.node.mempool_info()?.size;
-    let state = source.testnet.as_ref().and_then(wait::condition).map(|condition| condition.lines).unwrap_or_default();
-    let state: Vec<String> = state.iter().map(|line| line.replace("{height}", &chain.blocks.to_string())).collect();
 
     let clocks = source.clocks();
     let mut rows = Vec::new();
