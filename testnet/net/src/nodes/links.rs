@@ -195,6 +195,18 @@ pub fn set_date_of_all(layout: &Layout, nodes: &[NodeState], ahead_seconds: u32)
     }
 }
 
+/// How far the date is ahead on the node where it is latest; 0 if none answers.
+pub(crate) fn latest_date(layout: &Layout, nodes: &[NodeState]) -> u32 {
+    thread::scope(|scope| {
+        // A date never moves back, so this only asks.
+        let ask = |client: Client| threads::beside(scope, move || client.set_clock_ahead(0).ok());
+        let asked = Vec::from_iter(nodes.iter().filter_map(|node| client(layout, node)).map(ask));
+
+        let answers = asked.into_iter().filter_map(|task| task.join().ok()?);
+        answers.filter_map(|seconds| u32::try_from(seconds).ok()).max().unwrap_or(0)
+    })
+}
+
 /// The bytes of a block, in hex.
 pub fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientError> {
     client.call("getblock", vec![json!(hash), json!(0)])

@@ -98,6 +98,19 @@ impl Testnet {
         (supervisor.advance_clock(seconds), supervisor.state().nodes)
     }
 
+    /// Makes a date that somebody has set with `setclockahead` the network's. Call this before nodes stop, because they
+    /// forget it.
+    pub(super) fn keep_date_of_nodes(&self) -> Result<(), Error> {
+        let latest = links::latest_date(&self.layout, &self.processes().nodes);
+
+        let mut supervisor = self.supervisor();
+        let missed = latest.saturating_sub(supervisor.clock_ahead_seconds());
+        let ahead = supervisor.advance_clock(missed);
+        drop(supervisor);
+
+        if missed > 0 { save_date(&self.layout, ahead) } else { Ok(()) }
+    }
+
     pub fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {
         if !(0.0..=MAX_RATE).contains(&rate) {
             let values = json!({ "high": format!("{MAX_RATE:e}"), "rate": rate });
@@ -264,6 +277,7 @@ impl Testnet {
     pub fn save(&self) -> Result<(), Error> {
         saved::check_saveable(&self.layout)?;
         self.supervisor().check_settings_of_running()?;
+        self.keep_date_of_nodes()?;
 
         let (saved, ran) = {
             // Until the end: nobody may start a node now.

@@ -401,6 +401,11 @@ impl Testnet {
             self.export_blocks(&topology::node_name(index), &mut || is_temporary || Instant::now() >= end);
         }
 
+        if claim.is_some() && !is_temporary && !self.layout.is_gone() {
+            // The date is saved again below, where a failure is reported.
+            let _ = self.keep_date_of_nodes();
+        }
+
         // Nodes need not save what is deleted next.
         self.supervisor().stop(|| is_temporary || hurry());
         if claim.is_none() || self.layout.is_gone() {

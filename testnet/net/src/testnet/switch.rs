@@ -34,6 +34,7 @@ impl Testnet {
         self.layout.check()?;
         let own_program = self.layout.offered_program(name).exists();
         self.layout.check_node_settings(name, own_program)?;
+        self.keep_date_of_nodes()?;
 
         let own = own_program.then(|| self.accept_program(index, name)).transpose()?;
         if !own_program && self.supervisor().own_program(index).is_none() {

@@ -158,13 +158,14 @@ fn the_named_command_helps_after_a_fast_clock() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0", "--made-for", "2k", "--spacing", "1"]);
 
-    // The node forgets this date when it restarts. The first block fixes the schedule of a testnet's clock.
+    // The node forgets this date when it is killed. The first block fixes the schedule of a testnet's clock.
     net.client(0).set_clock_ahead(5 * 3_600).expect("allowed");
     let miner = Settings::of_existing(&net.layout).expect("settings").miner;
     for _ in 0..12 {
         net.client(0).generate_one(PATIENCE, &miner).expect("a block");
     }
-    net.control(&["restart", "node-1"]);
+    net.control(&["kill", "node-1"]);
+    net.control(&["start", "node-1"]);
     net.control(&["limit", "node-1", "2k"]);
 
     let status = || outcome(testnet(["status", "--dir"]).arg(dir.path())).1;
