@@ -435,7 +435,7 @@ pub fn import_labels(text: &str, params: &Params) -> Import {
 #[non_exhaustive]
 pub struct CountedImport {
     pub import: Import,
-    /// All skipped lines, also those that the import does not list.
+    /// All skipped lines, also those that the import does not list. Of a foreign text, it may count only the first.
     pub skipped: usize,
 }
 
@@ -445,7 +445,10 @@ impl CountedImport {
         let mut import = Import::default();
         let mut skipped = 0;
 
-        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+        // Every record has this key. Without it, the first lines are enough to show that the text is foreign.
+        let max_lines = if text.contains("\"ref\"") { usize::MAX } else { max_listed };
+
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).take(max_lines) {
             let Err(reason) = import.take(line, params) else { continue };
             skipped += 1;
             if skipped <= max_listed || reason != NOT_A_RECORD {

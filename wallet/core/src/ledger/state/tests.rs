@@ -209,11 +209,12 @@ fn lines_of_a_wrong_file_are_only_counted() {
     let table = "1,2\n".repeat(1_000);
     let wrong = super::CountedImport::read(&table, &Params::devnet(), 3);
     assert!(wrong.import.is_foreign());
-    assert_eq!(wrong.skipped, 1_000);
     assert_eq!(wrong.import.skipped.len(), 3);
 
     let with_record = super::CountedImport::read(&(table + r#"{"type":"xpub","ref":"x"}"#), &Params::devnet(), 3);
     assert!(!with_record.import.is_foreign());
+    assert_eq!(with_record.skipped, 1_001);
+    assert_eq!(with_record.import.skipped.len(), 4);
 }
 
 #[test]
