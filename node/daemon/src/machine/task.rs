@@ -7,7 +7,7 @@ use std::any::Any;
 use std::num::NonZero;
 use std::pin::Pin;
 use std::time::Duration;
-use std::{env, io, thread};
+use std::{env, io, panic, thread};
 
 use tally_process::threads;
 use tokio::runtime::{Builder, Runtime};
@@ -52,7 +52,15 @@ pub async fn blocking<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'stat
 /// work waits for that one. With none, the node would have to end.
 pub fn start_runtime(builder: &mut Builder) -> io::Result<Runtime> {
     const FOREVER: Duration = Duration::from_secs(1 << 30);
-    let runtime = builder.thread_keep_alive(FOREVER).enable_all().build()?;
+
+    // If the system refuses a thread, tokio drops the half-built runtime. Inside another runtime, that would panic.
+    let build = || builder.thread_keep_alive(FOREVER).enable_all().build();
+    let built = thread::scope(|scope| {
+        let building = thread::Builder::new().spawn_scoped(scope, build)?;
+        building.join().unwrap_or_else(|panic| panic::resume_unwind(panic))
+    });
+    let runtime = built.map_err(threads::explain)?;
+
     drop(runtime.spawn_blocking(|| ()));
     Ok(runtime)
 }
@@ -72,3 +80,6 @@ pub fn start_checking_threads() {
 pub async fn until_set(flag: &mut watch::Receiver<bool>) {
     let _ = flag.wait_for(|is_set| *is_set).await;
 }
+
+#[cfg(test)]
+mod tests;
