@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tally_primitives::text;
 use tally_process::files::{self, LockError, NewFile, beside, open_lock_file_of, sync_name};
-use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 
 use super::failpoint;
@@ -89,10 +88,10 @@ pub fn read_secret(file: &File, max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>
     Ok(bytes)
 }
 
-/// The same for standard input.
-pub fn read_secret_input(max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>> {
+/// The same for a stream, which has no length.
+pub fn read_secret_stream(stream: impl Read, max_bytes: u64) -> io::Result<Zeroizing<Vec<u8>>> {
     let mut bytes = Zeroizing::new(Vec::with_capacity(USUAL_BYTES));
-    text::read_limited(unbuffered_input()?, max_bytes, &mut bytes)?;
+    text::read_limited(stream, max_bytes, &mut bytes)?;
     Ok(bytes)
 }
 

@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use tally_primitives::text::{self, BYTE_ORDER_MARK};
+use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 
 use super::Notices;
-use crate::files::replace::{read_secret, read_secret_input};
+use crate::files::replace::{read_secret, read_secret_stream};
 
 pub use super::table::render;
 
@@ -43,7 +44,7 @@ const MAX_SECRET_BYTES: u64 = 1 << 20;
 /// The text of a file with at most `max_bytes`; `-` is standard input.
 pub fn read_text_file(path: &Path, max_bytes: u64) -> Result<Zeroizing<String>, UnreadableFile> {
     let bytes = match path == Path::new("-") {
-        true => read_secret_input(max_bytes),
+        true => unbuffered_input().and_then(|input| read_secret_stream(input, max_bytes)),
         false => File::open(path).and_then(|file| read_secret(&file, max_bytes)),
     };
     decode(path, bytes)
