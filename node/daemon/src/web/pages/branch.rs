@@ -23,7 +23,9 @@ impl Reason {
         let id = index.find(hash).filter(|_| !chain.is_active(hash))?;
         let block = Some(index.get(id)).filter(|block| !block.is_invalid())?;
 
-        let leaves = index.leaves().iter().filter(|leaf| index.ancestor(**leaf, block.height) == Some(id));
+        // An old chain has many stale branches, and none of them can change the result.
+        let leaves = index.leaves().iter().filter(|leaf| index.get(**leaf).work >= chain.tip().work);
+        let leaves = leaves.filter(|leaf| index.ancestor(**leaf, block.height) == Some(id));
         let last_valid = |leaf: &_| index.ancestry(*leaf).map(|id| index.get(id)).find(|entry| !entry.is_invalid());
         let best = leaves.filter_map(last_valid).max_by_key(|end| (end.work, end.linked)).unwrap_or(block);
 
