@@ -10,7 +10,8 @@
 // this line would make every test link them.
 use {
     argon2 as _, axum as _, bip32 as _, bip39 as _, chacha20poly1305 as _, fjall as _, flate2 as _, foldhash as _,
-    mdns_sd as _, proptest as _, quinn as _, sled as _, tally_wire as _, tracing_subscriber as _, zeroize as _,
+    mdns_sd as _, proptest as _, quinn as _, sled as _, tally_wire as _, tracing_subscriber as _, xxhash_rust as _,
+    zeroize as _,
 };
 
 #[cfg(unix)]
