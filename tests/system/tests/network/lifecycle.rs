@@ -6,8 +6,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use tally_net::nodes::processes::our_processes;
 use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
-use tally_testing::unix::without_threads;
-use tally_testing::{isolated, skip};
+use tally_testing::isolated;
 
 fn down(dir: &Path, arguments: &[&str]) -> Command {
     let mut command = testnet(["down", "--json", "--dir"]);
@@ -167,8 +166,13 @@ fn a_dumb_terminal_gets_plain_lines() {
 }
 
 /// Root's stand-in for a node is left over, and an ordinary user may not signal it.
+#[cfg(target_os = "linux")]
 #[test]
 fn a_node_of_another_user_is_named() {
+    use tally_testing::skip;
+    // Under root, it also changes the user.
+    use tally_testing::unix::without_threads;
+
     if !rustix::process::geteuid().is_root() {
         return skip::even_in_ci("only root can become another user");
     }
