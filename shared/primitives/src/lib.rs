@@ -45,6 +45,7 @@
 //! | [`sync`] | locks a mutex after a panic too |
 //! | [`printable`] | makes text from the network safe to print |
 //! | [`text`] | reads text files in the encodings that editors save |
+//! | `toml_mistake` | says in one line where a TOML file is wrong |
 //! | [`date`] | seconds since 1970 as a date |
 //! | [`units`] | [`units::Amount`], [`units::Height`], [`units::FeeRate`], [`units::Timestamp`] |
 //! | [`human`] | hash rates, durations and shortened ids, as people read and type them |
@@ -104,6 +105,8 @@ pub mod random;
 pub mod spending;
 pub mod sync;
 pub mod text;
+#[doc(hidden)]
+pub mod toml_mistake;
 pub mod transaction;
 pub mod twins;
 pub mod units;

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
 use crate::hash::LockHash;
+use crate::toml_mistake::TomlMistake;
 use crate::units::Amount;
 
 /// The most bytes of a file of names: about ten thousand lines.
@@ -79,10 +80,8 @@ pub struct Names(pub Vec<(Name, Address)>);
 impl Names {
     /// Reads a file. The error names the line.
     pub fn from_toml(text: &str) -> Result<Names, String> {
-        let names: BTreeMap<Name, Address> = toml::from_str(text).map_err(|error| {
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            format!("line {}: {}", before.matches('\n').count() + 1, error.message())
-        })?;
+        let names: BTreeMap<Name, Address> =
+            toml::from_str(text).map_err(|error| TomlMistake::new(text, &error).to_string())?;
         Ok(Names(names.into_iter().collect()))
     }
 

@@ -11,19 +11,18 @@ use crate::block::{Block, Header};
 use crate::deployment::{Deployment, MAX_SIGNAL_BIT, RuleChange};
 use crate::hash::{BlockHash, MerkleRoot};
 use crate::pow::{CompactTarget, Target};
-use crate::printable::{is_misleading, start_of};
-use crate::text::explain_sign;
+use crate::printable::is_misleading;
+use crate::toml_mistake::TomlMistake;
 use crate::transaction::{Output, Transaction};
 use crate::units::{Amount, Height};
 
+#[doc(inline)]
+pub use crate::toml_mistake::changed_sign;
 #[doc(hidden)]
 pub use long_file::check_long_file;
 
 /// The largest network file, in bytes. The largest genesis block that can be stored fits in.
 pub const MAX_FILE_BYTES: usize = 16 << 20;
-
-/// An error repeats at most this much of the parser's message, which may quote the whole file.
-const MAX_MESSAGE_CHARACTERS: usize = 400;
 
 /// The version of the genesis block's header: the top bits 001, nothing rolled.
 const GENESIS_VERSION: u32 = 0x2000_0000;
@@ -119,33 +118,6 @@ fn filter_commitments(window: u32, threshold: u32, windows: Range<u32>) -> Deplo
     Deployment { name: RuleChange::FilterCommitments, bit: 0, start, end, threshold, window }
 }
 
-/// Explains a mistake in the syntax of a TOML file by a curly quote or a no-break space in the same line.
-pub fn changed_sign(text: &str, error: &toml::de::Error) -> Option<String> {
-    let start = error.span().filter(|_| toml::Deserializer::parse(text).is_err())?.start;
-    let line = text.get(..start)?.rfind('\n').map_or(0, |end| end + 1);
-    explain_sign(text[line..].lines().next()?)
-}
-
-/// Such as `line 3: magic: invalid type`. The parser's own text has the whole line, which may be as long as the file.
-fn describe_mistake(text: &str, error: &toml::de::Error) -> String {
-    // Programs show commands in backquotes.
-    let mut problem = start_of(error.message(), MAX_MESSAGE_CHARACTERS).replace('`', "'");
-    problem.extend(changed_sign(text, error).map(|sign| format!("; {sign}")));
-
-    // A field that is missing at the top has no line.
-    let Some(before) = error.span().filter(|span| span.end > 0).and_then(|span| text.get(..span.start)) else {
-        return problem;
-    };
-    let index = before.matches('\n').count();
-
-    let is_plain = |key: &&str| !key.is_empty() && key.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_');
-    let key = text.lines().nth(index).and_then(|line| line.split_once('=')).map(|(key, _)| key.trim());
-    match key.filter(is_plain) {
-        Some(key) => format!("line {}: {}: {problem}", index + 1, start_of(key, MAX_MESSAGE_CHARACTERS)),
-        None => format!("line {}: {problem}", index + 1),
-    }
-}
-
 impl Params {
     /// The main network.
     pub fn mainnet() -> Params {
@@ -228,7 +200,8 @@ impl Params {
         let malformed = |reason| ParamsError::Malformed { reason };
         check_long_file(text).map_err(malformed)?;
 
-        let params: Params = toml::from_str(text).map_err(|error| malformed(describe_mistake(text, &error)))?;
+        let params: Params =
+            toml::from_str(text).map_err(|error| malformed(TomlMistake::new(text, &error).to_string()))?;
         params.check()?;
         Ok(params)
     }

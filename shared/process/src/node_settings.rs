@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use tally_primitives::params::changed_sign;
+use tally_primitives::printable::quoted;
+use tally_primitives::toml_mistake::{TomlMistake, key_of};
 
 use crate::spelling::nearest;
 
@@ -121,7 +122,7 @@ fn line_of(text: &str, key: &str) -> Option<usize> {
 
 fn unknown_key(path: &Path, line: Option<usize>, typed: &str) -> Mistake {
     let line = line.map(|line| format!(", line {line}")).unwrap_or_default();
-    let message = format!("the configuration {}{line}: there is no setting {typed}", path.display());
+    let message = format!("the configuration {}{line}: there is no setting {}", path.display(), quoted(typed));
 
     match nearest(typed, FORMS.iter().map(|(key, ..)| *key)) {
         Some(key) => Mistake { message: format!("{message}; did you mean {key}?"), hint: hint(key) },
@@ -135,31 +136,23 @@ fn unknown_key(path: &Path, line: Option<usize>, typed: &str) -> Mistake {
 /// The mistake for a value that cannot be read, or for a text that is not TOML.
 pub fn explain(path: &Path, text: &str, error: &toml::de::Error) -> Mistake {
     let message = format!("the configuration {}{}", path.display(), locate(text, error));
-    Mistake { message, hint: key_at(text, error).and_then(hint) }
+    Mistake { message, hint: mistake_in(text, error).key.as_deref().and_then(hint) }
 }
 
 /// Where a TOML text has a mistake and what the parser says, such as `, line 2: mempool: invalid type`.
 pub fn locate(text: &str, error: &toml::de::Error) -> String {
-    // Backquotes are for commands: see `crate::tally`.
-    let mut message = error.message().replace('`', "'");
-    message.extend(changed_sign(text, error).map(|sign| format!("; {sign}")));
-
-    let Some(line) = line_at(text, error) else { return format!(": {message}") };
-    match key_at(text, error) {
-        Some(key) => format!(", line {line}: {key}: {message}"),
-        None => format!(", line {line}: {message}"),
-    }
+    let mistake = mistake_in(text, error);
+    if mistake.line.is_some() { format!(", {mistake}") } else { format!(": {mistake}") }
 }
 
-/// The line of an error, counted from 1. A missing field has none.
-fn line_at(text: &str, error: &toml::de::Error) -> Option<usize> {
-    let span = error.span().filter(|span| span.end > 0)?;
-    Some(1 + text.get(..span.start).unwrap_or_default().matches('\n').count())
+fn mistake_in(text: &str, error: &toml::de::Error) -> TomlMistake {
+    let mut mistake = TomlMistake::new(text, error);
+    mistake.key = mistake.line.and_then(|line| setting_at(text, line)).map(quoted);
+    mistake
 }
 
-fn key_at<'a>(text: &'a str, error: &toml::de::Error) -> Option<&'a str> {
-    let line = line_at(text, error)?;
-
+/// The key of the setting to which a line belongs.
+fn setting_at(text: &str, line: usize) -> Option<&str> {
     // If the settings above are complete, they are not at fault.
     let above: String = text.split_inclusive('\n').take(line - 1).collect();
     if toml::from_str::<toml::Table>(&above).is_ok() {
@@ -170,12 +163,6 @@ fn key_at<'a>(text: &'a str, error: &toml::de::Error) -> Option<&'a str> {
     let is_first =
         |line: &&str| key_begun(line).is_some() || line.starts_with(|c: char| c == '[' || c.is_alphanumeric());
     text.lines().take(line).filter(is_first).last().and_then(key_begun)
-}
-
-fn key_of(line: &str) -> Option<&str> {
-    let key = line.split_once('=')?.0.trim().trim_matches(['"', '\'']);
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
-    (!key.is_empty() && key.bytes().all(is_plain)).then_some(key)
 }
 
 /// Like [`key_of`], but also for a line with another sign instead of `=`, or none: `mempool: 300`.

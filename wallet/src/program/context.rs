@@ -11,6 +11,7 @@ use tally_primitives::names::{self, Name, Names};
 use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
+use tally_primitives::toml_mistake::TomlMistake;
 use tally_process::files::{beside, create_directory};
 use tally_process::home::expand;
 use tally_process::proxy::ProxyAddress;
@@ -751,22 +752,7 @@ fn read(path: &Path) -> Result<Option<(String, Config)>, ConfigError> {
     };
     match toml::from_str(&text) {
         Ok(config) => Ok(Some((text.to_string(), Config::without_empty_values(config)))),
-        Err(error) => {
-            // Backquotes are for commands: see `tally_process::tally`.
-            let message = error.message().replace('\n', " ").replace('`', "'");
-            let place = error.span().map(|span| place_of(&text, span.start, &message)).unwrap_or_default();
-            Err(ConfigError::Invalid { path, problem: format!("{place}{message}") })
-        }
-    }
-}
-
-/// The line of a mistake, and the key there unless the message names it.
-fn place_of(text: &str, start: usize, message: &str) -> String {
-    let line = text[..start].matches('\n').count();
-    let key = text.lines().nth(line).and_then(|line| line.split_once('=')).map(|(key, _)| key.trim());
-    match key.filter(|key| !message.contains(*key)) {
-        Some(key) => format!("line {}: {key}: ", line + 1),
-        None => format!("line {}: ", line + 1),
+        Err(error) => Err(ConfigError::Invalid { path, problem: TomlMistake::new(&text, &error).to_string() }),
     }
 }
 

@@ -32,5 +32,5 @@ fn a_name_with_two_addresses_names_neither() {
 #[test]
 fn a_mistake_is_named_with_its_line() {
     let error = Names::from_toml(&format!("bob = '{}'\ncarol = 'dtally1q'", address(1))).unwrap_err();
-    assert!(error.starts_with("line 2: "), "{error}");
+    assert!(error.starts_with("line 2: carol: "), "{error}");
 }

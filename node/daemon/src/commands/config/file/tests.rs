@@ -80,7 +80,7 @@ fn mistakes_in_network_files_name_their_place() {
         assert_eq!(error(&text), expected);
     }
     let unknown = error(&good.replace("magic", "magik"));
-    assert!(unknown.starts_with("line 3: magik: unknown field 'magik', expected one of 'name'"), "{unknown}");
+    assert!(unknown.starts_with("line 3: unknown field 'magik', expected one of 'name'"), "{unknown}");
     let long = error(&format!("name = '{}", "x".repeat(400_000)));
     assert!(long.starts_with("line 1: name: ") && long.len() < 200, "{long}");
 }
