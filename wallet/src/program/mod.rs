@@ -54,6 +54,7 @@ use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::Name;
+use tally_primitives::payment_request::UriError;
 use tally_primitives::printable::one_line;
 use tally_process::system::forbid_core_dumps;
 use tally_process::testnet::LocalTestnet;
@@ -79,7 +80,6 @@ use commands::{Printed, SweepError};
 use formats::UnreadableFile;
 use options::{Global, parse_send_amount};
 use prompt::PromptError;
-use tally_primitives::payment_request::UriError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
 pub use notices::Notices;

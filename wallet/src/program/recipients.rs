@@ -2,13 +2,13 @@
 
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
+use tally_primitives::payment_request::PaymentRequest;
 use tally_primitives::units::Amount;
 
 use super::options::parse_send_amount;
 use super::{Context, ProgramError, Result};
 use crate::ledger::Label;
 use crate::orders::SendAmount;
-use tally_primitives::payment_request::PaymentRequest;
 
 #[derive(Debug)]
 pub struct Payee {

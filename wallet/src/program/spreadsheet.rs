@@ -10,6 +10,7 @@ use std::path::Path;
 
 use tally_primitives::names::Names;
 use tally_primitives::params::Params;
+use tally_primitives::payment_request::PaymentRequest;
 use tally_primitives::transaction::DUST_LIMIT as DUST;
 use tally_process::shell;
 
@@ -20,7 +21,6 @@ use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
 use cells::{is_other_unit, is_whole_number, looks_like_number, read_amount};
 use columns::Columns;
 use table::TableRow;
-use tally_primitives::payment_request::PaymentRequest;
 use titles::{Sheet, has_recipient};
 use words::{NOTCH, TOTAL, has_word};
 

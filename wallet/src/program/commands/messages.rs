@@ -70,6 +70,5 @@ fn bytes_of(message: &str) -> Result<Vec<u8>> {
     if message != "-" {
         return Ok(message.as_bytes().to_vec());
     }
-    let bytes = read_input(MAX_MESSAGE_BYTES);
-    Ok(bytes.map_err(|source| UnreadableFile { path: PathBuf::from("-"), source })?.to_vec())
+    Ok(read_input(MAX_MESSAGE_BYTES).map_err(|source| UnreadableFile { path: PathBuf::from("-"), source })?)
 }

@@ -1,11 +1,11 @@
 //! What a cell looks like, also if it is mistyped, and the amount in it.
 
 use tally_primitives::names::Names;
+use tally_primitives::payment_request::PaymentRequest;
 
 use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};
 use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
-use tally_primitives::payment_request::PaymentRequest;
 
 /// A shorter word is not an address, even a mistyped one.
 const SHORTEST_ADDRESS: usize = 30;

@@ -1,6 +1,7 @@
 //! Finds the columns of recipients and amounts. Cells and headings give the candidates, and [`decide`] chooses.
 
 use tally_primitives::names::Names;
+use tally_primitives::payment_request::PaymentRequest;
 
 use super::cells::{
     has_any_unit, is_known_name, is_other_unit, looks_like_address, looks_like_date, looks_like_number,
@@ -10,7 +11,6 @@ use super::titles::check_unit;
 use super::words::{ACCOUNT, AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, PERSON, QUANTITY};
 use super::words::{RECIPIENT, TOTAL, UNIT, count_others, has_date, has_word, names_currency, words};
 use crate::program::Notices;
-use tally_primitives::payment_request::PaymentRequest;
 
 /// Where the parts of a payment are in a row.
 pub struct Columns {
