@@ -308,7 +308,7 @@ fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -
 
     archive::walk(open(path)?, bad, |entry| {
         go_on()?;
-        unpack_entry(path, entry, &root, dir).map(ControlFlow::<()>::Continue)
+        unpack_entry(path, entry, &root, dir, &go_on).map(ControlFlow::<()>::Continue)
     })?;
 
     check(path, dir, &conditions)?;
@@ -316,7 +316,13 @@ fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -
 }
 
 /// `root` is the directory in the archive that has all files.
-fn unpack_entry<R: Read>(path: &Path, entry: &mut Entry<'_, R>, root: &Path, dir: &Path) -> Result<(), Error> {
+fn unpack_entry<R: Read>(
+    path: &Path,
+    entry: &mut Entry<'_, R>,
+    root: &Path,
+    dir: &Path,
+    go_on: impl Fn() -> Result<(), Error>,
+) -> Result<(), Error> {
     let full_name = entry.path().map_err(|error| unreadable(path, &error))?.into_owned();
     let name = full_name.strip_prefix(root).unwrap_or(&full_name);
     let kind = entry.header().entry_type();
@@ -335,7 +341,7 @@ fn unpack_entry<R: Read>(path: &Path, entry: &mut Entry<'_, R>, root: &Path, dir
     }
 
     let to = dir.join(name);
-    if write_entry(path, entry, &to)? < entry.size() {
+    if write_entry(path, entry, &to, go_on)? < entry.size() {
         return Err(not_saved(path, "its end is missing"));
     }
     if is_known || is_contract(&to) { Ok(()) } else { Err(foreign()) }
@@ -411,7 +417,12 @@ fn read_head<R: Read>(path: &Path, entry: &mut Entry<'_, R>) -> Result<Condition
 
 /// Writes one file in pieces, because a chain may be larger than the memory, and returns its length. Pieces of zeros
 /// become holes: the journal of a node's index has 64 MB of them.
-fn write_entry(path: &Path, from: &mut impl Read, to: &Path) -> Result<u64, Error> {
+fn write_entry(
+    path: &Path,
+    from: &mut impl Read,
+    to: &Path,
+    go_on: impl Fn() -> Result<(), Error>,
+) -> Result<u64, Error> {
     let cannot_write = || Error::file("write", to);
     if let Some(dir) = to.parent() {
         files::make_private_directory(dir)?;
@@ -421,6 +432,7 @@ fn write_entry(path: &Path, from: &mut impl Read, to: &Path) -> Result<u64, Erro
     let mut piece = zeros.clone();
     let mut length = 0;
     loop {
+        go_on()?;
         let read = from.read(&mut piece).map_err(|error| unreadable(path, &error))?;
         if read == 0 {
             return file.set_len(length).map(|()| length).map_err(cannot_write());

@@ -1,5 +1,6 @@
 //! Reads the entries of a tar archive. The library keeps all that describes an entry in memory, such as a long name or a
-//! list of holes, however long that is. So it gets only a limited number of bytes between two entries.
+//! list of holes, however long that is. So it gets only a limited number of bytes between two entries. The holes have a
+//! limit too: they take no room in the archive, but the library delivers each of their zeros.
 
 use std::cell::Cell;
 use std::io::{self, ErrorKind, Read};
@@ -12,6 +13,9 @@ use crate::files::Error;
 
 /// Our own entries have at most 1.5 KiB of headers. This is enough for a file with 80,000 holes.
 const MAX_HEADER_BYTES: u64 = 2 << 20;
+
+/// Of all files together. The journals of 30 nodes have 2 GB of them.
+const MAX_HOLE_BYTES: u64 = 32 << 30;
 
 pub(super) struct LimitedReader {
     source: Box<dyn Read>,
@@ -42,6 +46,7 @@ pub(super) fn walk<T>(
 ) -> Result<Option<T>, Error> {
     let limit = Rc::new(Cell::new(MAX_HEADER_BYTES));
     let mut archive = Archive::new(LimitedReader { source, position: 0, limit: Rc::clone(&limit) });
+    let mut hole_bytes: u64 = 0;
 
     for entry in archive.entries().map_err(&unreadable)? {
         let mut entry = entry.map_err(&unreadable)?;
@@ -52,6 +57,12 @@ pub(super) fn walk<T>(
             false => entry.size(),
         };
         limit.set(entry.raw_file_position().saturating_add(stored_bytes).saturating_add(MAX_HEADER_BYTES));
+
+        hole_bytes = hole_bytes.saturating_add(entry.size().saturating_sub(stored_bytes));
+        if hole_bytes > MAX_HOLE_BYTES {
+            let problem = format!("its files have more than {MAX_HOLE_BYTES} bytes of holes");
+            return Err(unreadable(io::Error::new(ErrorKind::FileTooLarge, problem)));
+        }
 
         if let ControlFlow::Break(result) = visit(&mut entry)? {
             return Ok(Some(result));

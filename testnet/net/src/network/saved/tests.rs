@@ -1,5 +1,6 @@
+use std::cell::Cell;
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::Path;
 
 use flate2::Compression;
@@ -192,4 +193,38 @@ fn long_names_and_headers_are_refused() {
         let error = unpack(&file, &layout, || Ok(())).expect_err("refused").to_string();
         assert!(error.contains("saved.tar.gz") && error.ends_with("more than 2097152 bytes"), "{error:.300}");
     }
+}
+
+/// Writes an archive with a file that consists of one hole.
+fn archive_with_hole(path: &Path, hole_bytes: u64) {
+    let mut archive = Builder::new(File::create(path).expect("created"));
+    let head = head(FORMAT);
+    let mut header = Header::new_gnu();
+    header.set_size(head.len() as u64);
+    archive.append_data(&mut header, HEAD, head.as_bytes()).expect("written");
+
+    header.set_entry_type(EntryType::GNUSparse);
+    header.set_size(0);
+    let gnu = header.as_gnu_mut().expect("that format");
+    gnu.set_real_size(hole_bytes);
+    gnu.sparse[0].set_offset(hole_bytes);
+    gnu.sparse[0].set_length(0);
+    archive.append_data(&mut header, "node-1/blocks/0", io::empty()).expect("written");
+}
+
+#[test]
+fn a_hole_does_not_keep_the_program_busy() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("saved.tar");
+    let layout = Layout::create(Some(&dir.path().join("net"))).expect("a layout");
+
+    archive_with_hole(&file, 1 << 42);
+    let error = unpack(&file, &layout, || Ok(())).expect_err("refused").to_string();
+    assert!(error.ends_with("more than 34359738368 bytes of holes"), "{error}");
+
+    // Ctrl-C comes within the file, since there are only two entries.
+    archive_with_hole(&file, 1 << 30);
+    let calls = Cell::new(0);
+    let go_on = || if calls.replace(calls.get() + 1) < 10 { Ok(()) } else { Err(Error::other("interrupted")) };
+    assert_eq!(unpack(&file, &layout, go_on).expect_err("interrupted").to_string(), "interrupted");
 }
