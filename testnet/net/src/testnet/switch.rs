@@ -5,9 +5,11 @@
 //! valid ones stay even if no other node has them.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::iter;
 use std::time::{Duration, Instant};
 
+use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::units::Height;
 use tally_process::files::{NewFile, Readers};
 use tally_testnet_core::answer::Answer;
@@ -138,7 +140,7 @@ impl Testnet {
             Err(error) => Err(Error::node(name, error)),
         };
         let mut dropped = 0;
-        for block in BufReader::new(file).lines().map_while(Result::ok) {
+        for block in blocks_in(file) {
             if dropped > 0 || is_refused(&block)? {
                 dropped += 1;
             }
@@ -169,4 +171,13 @@ impl Testnet {
             }
         }
     }
+}
+
+/// The lines of a file of exported blocks. A damaged file may lack its line breaks.
+fn blocks_in(file: File) -> impl Iterator<Item = String> {
+    /// Somebody's own program may allow larger blocks.
+    const MAX_LINE_BYTES: u64 = 16 * MAX_BLOCK_SIZE as u64;
+
+    let mut reader = BufReader::new(file);
+    iter::from_fn(move || reader.by_ref().take(MAX_LINE_BYTES).lines().next()?.ok())
 }
