@@ -1,7 +1,11 @@
 //! The character set of a terminal, which its locale names.
 
-use std::env;
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, thread};
+
+/// `locale` answers within milliseconds, unless it waits for a disk that hangs.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
 /// A terminal of Unix needs no switch for escape sequences.
 pub(crate) fn enable_escapes() -> bool {
@@ -28,6 +32,17 @@ fn names_utf8(name: &str) -> bool {
 
 /// Calling the C library for this would need unsafe code, and a static build does not read the system's locales.
 fn ask_character_set() -> Option<String> {
-    let output = Command::new("locale").arg("charmap").stdin(Stdio::null()).output().ok()?;
-    String::from_utf8(output.stdout).ok()
+    let mut command = Command::new("locale");
+    command.arg("charmap").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut child = command.spawn().ok()?;
+
+    let end = Instant::now() + ANSWER_LIMIT;
+    while child.try_wait().ok()?.is_none() {
+        if Instant::now() >= end {
+            let _ = child.kill();
+            return None;
+        }
+        thread::sleep(Duration::from_millis(1));
+    }
+    String::from_utf8(child.wait_with_output().ok()?.stdout).ok()
 }
