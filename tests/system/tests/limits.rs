@@ -55,6 +55,20 @@ fn wrong_files_are_refused_by_name() {
 }
 
 #[test]
+fn a_wrong_list_is_refused_by_its_start() {
+    let directory = tempfile::tempdir().unwrap();
+    let letter = directory.path().join("letter.txt");
+    fs::write(&letter, "1 2\n".to_owned() + &"Dear reader, ".repeat(1_000)).unwrap();
+    enlarge(&letter);
+
+    let next_bits = "next-bits --anchor-bits 0x1d00ffff --limit 0x1d00ffff --spacing 600 --half-life 1";
+    for (what, problem) in [("headers -", "'r' is not a hex digit"), (next_bits, "line 2 is not")] {
+        let errors = run(directory.path(), &format!("node inspect {what} < letter.txt"), 2);
+        assert!(errors.contains(problem) && errors.len() < 500, "{what}: {errors:.600}");
+    }
+}
+
+#[test]
 fn huge_files_of_a_node_name_their_limit() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

@@ -19,6 +19,7 @@ use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid, Wtxid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::{CompactTarget, Target, Work};
 use tally_primitives::printable::is_misleading;
+use tally_primitives::printable::quoted;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::text::{self, hex_digits};
 use tally_primitives::transaction::{OutPoint, Transaction};
@@ -110,7 +111,7 @@ const MAX_POLICY_BYTES: usize = 100_000;
 const SHOWN_BYTES: usize = 8;
 
 /// Maximum size of a list of headers or differences, in bytes: the headers of three million blocks.
-const MAX_LIST_BYTES: usize = 240_000_000;
+const MAX_LIST_BYTES: u64 = 240_000_000;
 
 pub fn run(what: &InspectCommand) -> Result<()> {
     match what {
@@ -414,10 +415,11 @@ fn inspect_headers(file: &Path) -> Result<()> {
     let name = if is_input { "standard input".to_owned() } else { file.display().to_string() };
 
     let content = if is_input {
-        read_list(io::stdin().lock(), None, &name)?
+        read_list(io::stdin().lock(), &name, |start| check_headers(start, None, &name))?
     } else {
         let length = file.metadata().ok().filter(Metadata::is_file).map(|metadata| metadata.len());
-        read_list(File::open(file).map_err(|error| unreadable(&name, &error))?, length, &name)?
+        let opened = File::open(file).map_err(|error| unreadable(&name, &error))?;
+        read_list(opened, &name, |start| check_headers(start, length, &name))?
     };
     let bytes = raw(content, &name)?;
 
@@ -428,29 +430,32 @@ fn inspect_headers(file: &Path) -> Result<()> {
     list(headers, BufWriter::new(io::stdout().lock()))
 }
 
-/// Looks at the start first, so that a long wrong file does not fill the memory. A pipe has no `length`.
-fn read_list(mut source: impl Read, length: Option<u64>, name: &str) -> Result<Vec<u8>> {
+/// Reads on only if `check_start` accepts the first bytes, so that a long wrong file does not fill the memory.
+fn read_list(mut source: impl Read, name: &str, check_start: impl FnOnce(&[u8]) -> Result<()>) -> Result<Vec<u8>> {
     const START_BYTES: u64 = 4096;
-
-    let max_bytes = MAX_LIST_BYTES as u64;
-    if length.is_some_and(|length| length > max_bytes) {
-        return Err(unreadable(name, &text::too_large(max_bytes)));
-    }
 
     let mut start = Vec::new();
     source.by_ref().take(START_BYTES).read_to_end(&mut start).map_err(|error| unreadable(name, &error))?;
-    match hex_in(&start).map(|digits| digits.chars().find(|sign| !sign.is_ascii_hexdigit())) {
-        Some(Some(sign)) => return Err(no_headers(name, format_args!("{sign:?} is not a hex digit"))),
-        None if length.is_some_and(|length| !length.is_multiple_of(Header::SIZE as u64)) => {
-            return Err(ends_within_header(name));
-        }
-        _ => {}
-    }
+    check_start(&start)?;
 
     let mut content = Vec::new();
-    text::read_limited(start.as_slice().chain(source), max_bytes, &mut content)
+    text::read_limited(start.as_slice().chain(source), MAX_LIST_BYTES, &mut content)
         .map_err(|error| unreadable(name, &error))?;
     Ok(content)
+}
+
+/// Refuses a file by its start and its length. A pipe has no `length`.
+fn check_headers(start: &[u8], length: Option<u64>, name: &str) -> Result<()> {
+    let length = length.unwrap_or(0);
+    if length > MAX_LIST_BYTES {
+        return Err(unreadable(name, &text::too_large(MAX_LIST_BYTES)));
+    }
+
+    match hex_in(start).map(|digits| digits.chars().find(|sign| !sign.is_ascii_hexdigit())) {
+        Some(Some(sign)) => Err(no_headers(name, format_args!("{sign:?} is not a hex digit"))),
+        None if !length.is_multiple_of(Header::SIZE as u64) => Err(ends_within_header(name)),
+        _ => Ok(()),
+    }
 }
 
 /// The headers as bytes.
@@ -517,16 +522,28 @@ fn inspect_next_bits(args: &NextBitsArgs) -> Result<()> {
     if args.half_life == 0 || args.spacing == 0 {
         return Err(CommandError::usage("--half-life and --spacing must be at least 1"));
     }
-    let mut answers = Vec::new();
-    for (number, line) in (1u64..).zip(read_input(MAX_LIST_BYTES)?.lines()) {
-        if line.trim().is_empty() {
-            continue;
-        }
-        let (time, height) = differences(line).ok_or_else(|| {
-            CommandError::usage(format!("line {number} is not `time_difference height_difference`: {line:?}"))
-        })?;
-        answers.push(asert(anchor, args.spacing, args.half_life, time, height, limit));
-    }
+
+    let name = "standard input";
+    let answer = |bytes: &mut Vec<u8>| {
+        let text = text::decode_in_place(bytes).map_err(|error| unreadable(name, &error.into()))?;
+        let lines = (1u64..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
+        let answers = lines.map(|(number, line)| match differences(line) {
+            Some((time, height)) => Ok(asert(anchor, args.spacing, args.half_life, time, height, limit)),
+            None => Err(CommandError::usage(format!(
+                "line {number} is not `time_difference height_difference`: {:?}",
+                quoted(line)
+            ))),
+        });
+        answers.collect::<Result<Vec<_>>>()
+    };
+
+    // A list has no letters, so a start with one already has a wrong line.
+    let check_start = |start: &[u8]| match start.iter().any(u8::is_ascii_alphabetic) {
+        true => answer(&mut start.to_vec()).map(drop),
+        false => Ok(()),
+    };
+    let answers = answer(&mut read_list(io::stdin().lock(), name, check_start)?)?;
+
     let mut output = BufWriter::new(io::stdout().lock());
     let written = answers.iter().try_for_each(|bits| writeln!(output, "{bits}")).and_then(|()| output.flush());
     is_still_read(written).map(drop)
