@@ -207,6 +207,7 @@ fn programs_without_threads_name_the_limit() {
         "miner bench",
         "testnet up --for 1",
         "testnet lab latency",
+        "testnet relay --listen 127.0.0.1:0",
     ] {
         let mut limited = without_threads(env!("CARGO_BIN_EXE_tally"));
         let output = limited.args(line.split(' ')).current_dir(&directory).output().expect("it starts");

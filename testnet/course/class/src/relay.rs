@@ -24,9 +24,9 @@ use tally_net::files::Error;
 use tally_net::terminal::{Interrupts, show_warnings, tell_line};
 use tally_net::web::{CertificateArgs, THIS_MACHINE};
 use tally_primitives::sync::lock;
-use tally_process::lines;
 use tally_process::listen::ListenAddress;
 use tally_process::system::raise_open_files;
+use tally_process::{lines, threads};
 use tally_quic::Quic;
 use tally_tls::server::ServerCertificate;
 use tally_web::listener::Limited;
@@ -213,7 +213,8 @@ pub fn run(args: &RelayArgs) -> Result<(), Error> {
     let certificate = args.certificate.files().map(ServerCertificate::open).transpose()?;
     let scheme = if certificate.is_some() { "https" } else { "http" };
     let encryption = certificate.map(|own| Encryption { certificate: Arc::new(own), asks_clients: false });
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
+    let runtime = runtime.map_err(threads::explain).map_err(Error::system("start threads"))?;
     let connections = (usize::from(args.phones) + 20) * usize::from(args.classes);
     let meeting_point = runtime.block_on(async { Quic::start_meeting_point(tally_quic::bind(address)?) });
     if let Err(error) = &meeting_point {

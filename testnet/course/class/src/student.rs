@@ -22,8 +22,8 @@ use tally_net::terminal::Interrupts;
 use tally_primitives::hash::LockHash;
 use tally_primitives::human::ShortId;
 use tally_primitives::printable::one_line;
-use tally_process::arguments;
 use tally_process::log::Log;
+use tally_process::{arguments, threads};
 use tally_web::site::SiteUrl;
 use tokio::net::lookup_host;
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -93,7 +93,7 @@ pub fn run(args: &JoinArgs) -> Result<(), Error> {
     let layout = Layout::create(Some(&args.dir))?.trusted(args.trust_dir);
     let dir = StudentDir::open(layout, args.name.clone(), user)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = runtime.map_err(Error::system("start threads"))?;
+    let runtime = runtime.map_err(threads::explain).map_err(Error::system("start threads"))?;
     let mut student = Student { address, interrupts, computer: None, dir, problem: None, log: Log::stdout() };
     let outcome = stay(&mut student, &runtime);
     student.log.finish();

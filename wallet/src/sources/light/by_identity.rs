@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
 use tally_process::lookup::look_up_all;
+use tally_process::threads;
 use tally_quic::{MAX_ANCHORS, NoWay, PeerStreams, Quic, QuicConfig, QuicError};
 use tally_wire::connection::PeerConnection;
 use tally_wire::groups::AddressGroups;
@@ -41,7 +42,7 @@ impl Call {
         let socket = tally_quic::bind((Ipv6Addr::UNSPECIFIED, 0).into())
             .or_else(|_| tally_quic::bind((Ipv4Addr::UNSPECIFIED, 0).into()))?;
         let config = QuicConfig { key, genesis, callers: None, external_address: None, groups: AddressGroups::Public };
-        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().map_err(threads::explain)?;
         let quic = runtime.block_on(async { Quic::start(socket, config) })?;
         let mut called = Err(QuicError::NoWay(NoWay::NobodyToAsk));
         let mut left = MAX_SEED_ADDRESSES;
