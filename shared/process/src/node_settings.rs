@@ -6,6 +6,7 @@ use std::path::Path;
 
 use tally_primitives::printable::quoted;
 use tally_primitives::toml_mistake::{TomlMistake, key_of};
+use toml::Spanned;
 
 use crate::spelling::nearest;
 
@@ -98,11 +99,13 @@ pub fn examples() -> BTreeMap<&'static str, String> {
 
 /// Refuses a text that is not TOML, or that has an unknown key. Only the node can check the values.
 pub fn check(path: &Path, text: &str) -> Result<(), Mistake> {
-    let table: toml::Table = toml::from_str(text).map_err(|error| explain(path, text, &error))?;
+    // A key may also name a section (`[rpc]`), or begin a longer key (`rpc.user`).
+    let table: BTreeMap<Spanned<String>, toml::Value> =
+        toml::from_str(text).map_err(|error| explain(path, text, &error))?;
 
-    let unknown = table.keys().filter(|key| hint(key).is_none());
-    match unknown.min_by_key(|key| line_of(text, key)) {
-        Some(key) => Err(unknown_key(path, line_of(text, key), key)),
+    let unknown = table.keys().filter(|key| hint(key.get_ref()).is_none());
+    match unknown.min_by_key(|key| key.span().start) {
+        Some(key) => Err(unknown_key(path, 1 + text[..key.span().start].matches('\n').count(), key.get_ref())),
         None => Ok(()),
     }
 }
@@ -112,17 +115,8 @@ pub fn lines(text: &str) -> BTreeMap<String, usize> {
     text.lines().zip(1..).filter_map(|(line, number)| Some((key_of(line)?.to_owned(), number))).collect()
 }
 
-/// The line of an unknown key, counted from 1. It may also be the name of a section (`[rpc]`), or the first part of a
-/// longer key (`rpc.user = 'me'`).
-fn line_of(text: &str, key: &str) -> Option<usize> {
-    let is_here =
-        |line: &str| line.split(['[', ']', '.', '=', '"', '\'', ' ', '\t']).find(|word| !word.is_empty()) == Some(key);
-    text.lines().zip(1..).find(|(line, _)| is_here(line)).map(|(_, number)| number)
-}
-
-fn unknown_key(path: &Path, line: Option<usize>, typed: &str) -> Mistake {
-    let line = line.map(|line| format!(", line {line}")).unwrap_or_default();
-    let message = format!("the configuration {}{line}: there is no setting {}", path.display(), quoted(typed));
+fn unknown_key(path: &Path, line: usize, typed: &str) -> Mistake {
+    let message = format!("the configuration {}, line {line}: there is no setting {}", path.display(), quoted(typed));
 
     match nearest(typed, FORMS.iter().map(|(key, ..)| *key)) {
         Some(key) => Mistake { message: format!("{message}; did you mean {key}?"), hint: hint(key) },

@@ -17,6 +17,8 @@ pub fn nearest<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> Option<
     let typed = typed.to_lowercase().replace('_', "-");
     let mistakes = |word: &str| strsim::osa_distance(&typed, word);
 
+    // A word of twice the length is too different anyway, and comparing a long text would take seconds.
+    let known = known.filter(|word| typed.chars().count() <= 2 * word.len());
     let nearest = known.min_by_key(|word| (mistakes(word), *word))?;
     (LETTERS_PER_MISTAKE * mistakes(nearest) <= nearest.len()).then_some(nearest)
 }

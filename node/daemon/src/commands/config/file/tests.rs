@@ -22,6 +22,18 @@ fn every_setting_has_an_example_that_works() {
 }
 
 #[test]
+fn a_wrong_file_gets_a_short_error() {
+    let many_keys = String::from_iter((0..20_000).rev().map(|number| format!("word{number} = 1\n")));
+    let error = parse(Path::new("node.toml"), &many_keys).unwrap_err();
+    assert!(error.message.ends_with("line 1: there is no setting word19999"), "{error}");
+
+    for long in [format!("{} = 1", "k".repeat(500_000)), format!("mempool = '{}'", "k".repeat(500_000))] {
+        let error = parse(Path::new("node.toml"), &long).unwrap_err();
+        assert!(error.message.len() < 500 && error.message.ends_with('…'), "{:.600}", error.message);
+    }
+}
+
+#[test]
 fn mistakes_are_named_with_line_and_key() {
     for (text, place, hint) in [
         ("mempool = 1\nlisten = 'nowhere'\n", "line 2: listen: expected an address", "listen = '127.0.0.1:9740'"),
@@ -33,6 +45,8 @@ fn mistakes_are_named_with_line_and_key() {
         ("rpc_user = 'me'", "line 1: there is no setting rpc_user; did you mean rpc-user?", "rpc-user = 'me'"),
         ("mempool = 1\nserver = 1", "line 2: there is no setting server", "node run --help"),
         ("config = 'other.toml'", "line 1: there is no setting config", "node run --help"),
+        ("mempool = 1\nzone.a = 1\nzone.b = 1\narea = 1", "line 2: there is no setting zone", "node run --help"),
+        ("rpc-password = '''\nserver\n'''\nserver = 1", "line 4: there is no setting server", "node run --help"),
         ("mempool = 1\n[server]\nuser = 'me'", "line 2: there is no setting server", "node run --help"),
     ] {
         let error = parse(Path::new("/x/node.toml"), text).unwrap_err();
