@@ -196,7 +196,9 @@ fn nearest(language: Language, typed: &str) -> Option<&'static str> {
     let most_slips = match typed.chars().count() {
         0..=2 => 0,
         3..=6 => 1,
-        _ => 2,
+        7..=20 => 2,
+        // No list has such a word, and comparing a long text with all words would take seconds.
+        _ => return None,
     };
     let same_start = |word: &str| word.chars().zip(typed.chars()).take_while(|(one, other)| one == other).count();
     let slips = |word: &'static str| (strsim::osa_distance(typed, word), Reverse(same_start(word)), word);
