@@ -11,6 +11,7 @@
 //! | module | what |
 //! |---|---|
 //! | `cargo_layout` | where Cargo puts tests and examples |
+//! | `ports` | free ports for other people's programs |
 //! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
 //! | `relay` | for tests and benchmarks: `testnet relay` as a child process (feature `testing`) |
 //! | `socks` | for tests: a proxy that records connections (feature `testing`) |
@@ -33,6 +34,8 @@ use tally_rpc::node_file::{NODE_FILE, NodeFile};
 pub mod build;
 #[doc(hidden)]
 pub mod cargo_layout;
+#[doc(hidden)]
+pub mod ports;
 #[cfg(feature = "testing")]
 pub mod relay;
 #[cfg(feature = "testing")]

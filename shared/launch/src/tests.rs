@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
+use super::ports::free_address;
 use super::{NodeProcess, NotReady, StartError};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -52,4 +53,17 @@ fn a_missing_program_is_named() {
     let command = Command::new("/nowhere/node");
     let error = NodeProcess::start(command, directory.path(), &directory.path().join("log")).expect_err("missing");
     assert!(matches!(error, StartError::Program { .. }) && error.to_string().contains("/nowhere/node"), "{error}");
+}
+
+#[test]
+fn free_ports_differ_and_are_not_those_that_the_system_gives_out() {
+    /// Where that range begins on Linux. On macOS and Windows it begins higher.
+    const FIRST_OF_THE_SYSTEM: u16 = 32_768;
+
+    let first = free_address().expect("a port");
+    let second = free_address().expect("a port");
+    assert_ne!(first, second);
+    for address in [first, second] {
+        assert!(address.ip().is_loopback() && address.port() < FIRST_OF_THE_SYSTEM, "{address}");
+    }
 }

@@ -2,32 +2,19 @@
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read};
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::ops::Range;
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
+
+use tally_launch::ports::free_address;
 
 /// Between two attempts to reach a program that starts.
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// How long a program may still print after its last answer.
 const FAREWELL: Duration = Duration::from_millis(200);
-
-/// An address that is still free when the program has started. The system could give a port of its own range to
-/// somebody else in the meantime, so these are below it. Each examiner begins at another one.
-fn free_address() -> io::Result<SocketAddr> {
-    const PORTS: Range<u32> = 10_000..19_000;
-    static TRIED: AtomicU32 = AtomicU32::new(0);
-    let next = || {
-        let number = std::process::id().wrapping_mul(997).wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
-        let port = u16::try_from(PORTS.start + number % (PORTS.end - PORTS.start)).ok()?;
-        TcpListener::bind(("127.0.0.1", port)).ok()
-    };
-    PORTS.clone().find_map(|_| next()).map_or_else(|| TcpListener::bind("127.0.0.1:0"), Ok)?.local_addr()
-}
 
 /// How to reach the student's node.
 #[derive(Clone, Debug)]

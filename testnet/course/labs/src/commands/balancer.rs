@@ -12,7 +12,7 @@
 //! once the proxy has noticed. New nodes that take over only when they are in step (blue-green) lose none either.
 
 use std::fs::{self, File};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
+use tally_launch::ports::free_address;
 use tally_net::files::{Error, TemporaryDir, last_lines};
 use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;
@@ -247,10 +248,9 @@ struct Proxy {
 impl Proxy {
     fn start(dir: &Path, nodes: &[SocketAddr]) -> Result<Proxy, Error> {
         // Caddy cannot tell which free port it has taken, so we choose two.
-        let free = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
-        let [front, admin] = free.map(|listener| listener.and_then(|listener| listener.local_addr()));
-        let (front, admin) =
-            (front.map_err(Error::system("find a free port"))?, admin.map_err(Error::system("find a free port"))?);
+        let front = free_address().map_err(Error::system("find a free port"))?;
+        let admin = free_address().map_err(Error::system("find a free port"))?;
+
         let (file, log) = (dir.join("Caddyfile"), dir.join("caddy.log"));
         fs::write(&file, caddyfile(front, admin, nodes, (0, ROUND_ROBIN))).map_err(Error::file("write", &file))?;
         let mut command = Command::new("caddy");
