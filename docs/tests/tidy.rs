@@ -21,7 +21,7 @@ const EDGES: [(&str, &[&str], &[&str]); 37] = [
     ("tally-meet", &["tally-primitives", "tally-wire"], &[]),
     ("tally-quic", &["tally-primitives", "tally-wire", "tally-meet", "tally-tls"], &[]),
     ("tally-rpc", &["tally-primitives", "tally-process", "tally-tls"], &[]),
-    ("tally-launch", &["tally-rpc"], &[]),
+    ("tally-launch", &["tally-process", "tally-rpc"], &[]),
     ("tally-web", &["tally-primitives", "tally-tls"], &[]),
     ("tally-node-core", &["tally-primitives", "tally-consensus", "tally-stratum", "tally-wire", "tally-rpc"], &[]),
     (

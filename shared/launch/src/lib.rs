@@ -23,8 +23,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::{Auth, Client, Timeouts};
@@ -101,15 +100,8 @@ pub fn without_settings(command: &mut Command) -> &mut Command {
 }
 
 /// Asks again and again, with a pause between, until there is an answer. `None` if there is none in time.
-pub fn until<T>(limit: Duration, pause: Duration, mut ask: impl FnMut() -> Option<T>) -> Option<T> {
-    let end = Instant::now() + limit;
-    loop {
-        let answer = ask();
-        if answer.is_some() || Instant::now() >= end {
-            return answer;
-        }
-        thread::sleep(pause);
-    }
+pub fn until<T>(limit: Duration, pause: Duration, ask: impl FnMut() -> Option<T>) -> Option<T> {
+    tally_process::waiting::until(limit, pause, ask)
 }
 
 /// A node's process. Dropping it kills the node, if it still runs.

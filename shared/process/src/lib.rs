@@ -11,6 +11,7 @@
 //! |---|---|
 //! | [`shell`] | quotes words of commands that people copy |
 //! | [`home`] | `~` in paths, and the usual directory of a local testnet |
+//! | `waiting` | asks again and again, up to a time limit |
 //! | [`system`] | what Unix and Windows do differently |
 //! | `secrets` | asks for passwords (feature `secrets`) |
 //! | [`files`] | reads files up to a limit, replaces them in one step, and locks them |
@@ -66,4 +67,6 @@ pub mod tally;
 pub mod terminal;
 pub mod testnet;
 pub mod threads;
+#[doc(hidden)]
+pub mod waiting;
 pub mod wrap;

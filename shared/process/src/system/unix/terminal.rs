@@ -1,8 +1,10 @@
 //! The character set of a terminal, which its locale names.
 
+use std::env;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
-use std::{env, thread};
+use std::time::Duration;
+
+use crate::waiting::until;
 
 /// `locale` answers within milliseconds, unless it waits for a disk that hangs.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
@@ -36,13 +38,9 @@ fn ask_character_set() -> Option<String> {
     command.arg("charmap").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().ok()?;
 
-    let end = Instant::now() + ANSWER_LIMIT;
-    while child.try_wait().ok()?.is_none() {
-        if Instant::now() >= end {
-            let _ = child.kill();
-            return None;
-        }
-        thread::sleep(Duration::from_millis(1));
+    if until(ANSWER_LIMIT, Duration::from_millis(1), || child.try_wait().transpose()).is_none() {
+        let _ = child.kill();
+        return None;
     }
     String::from_utf8(child.wait_with_output().ok()?.stdout).ok()
 }
