@@ -31,6 +31,13 @@ pub fn spawn<T: Send + 'static>(name: &str, work: impl FnOnce() -> T + Send + 's
     Builder::new().name(name.to_owned()).spawn(work).map_err(explain)
 }
 
+/// Starts a runtime of tokio whose tasks go on while the caller does something else.
+#[cfg(feature = "signals")]
+#[doc(hidden)]
+pub fn runtime(workers: usize) -> io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_multi_thread().worker_threads(workers).enable_all().build().map_err(explain)
+}
+
 /// Does work that ends by itself in the background. Without a thread, the caller does it before this returns.
 pub fn spawn_or_run(name: &str, work: impl FnOnce() + Send + 'static) {
     let work = at_most_once(work);

@@ -213,8 +213,7 @@ pub fn run(args: &RelayArgs) -> Result<(), Error> {
     let certificate = args.certificate.files().map(ServerCertificate::open).transpose()?;
     let scheme = if certificate.is_some() { "https" } else { "http" };
     let encryption = certificate.map(|own| Encryption { certificate: Arc::new(own), asks_clients: false });
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
-    let runtime = runtime.map_err(threads::explain).map_err(Error::system("start threads"))?;
+    let runtime = threads::runtime(2).map_err(Error::system("start threads"))?;
     let connections = (usize::from(args.phones) + 20) * usize::from(args.classes);
     let meeting_point = runtime.block_on(async { Quic::start_meeting_point(tally_quic::bind(address)?) });
     if let Err(error) = &meeting_point {

@@ -92,8 +92,7 @@ pub fn run(args: &JoinArgs) -> Result<(), Error> {
     })?;
     let layout = Layout::create(Some(&args.dir))?.trusted(args.trust_dir);
     let dir = StudentDir::open(layout, args.name.clone(), user)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = runtime.map_err(threads::explain).map_err(Error::system("start threads"))?;
+    let runtime = threads::runtime(1).map_err(Error::system("start threads"))?;
     let mut student = Student { address, interrupts, computer: None, dir, problem: None, log: Log::stdout() };
     let outcome = stay(&mut student, &runtime);
     student.log.finish();

@@ -12,7 +12,7 @@ use tally_wire::connection::PeerConnection;
 use tally_wire::groups::AddressGroups;
 use tally_wire::identity::{NodeId, NodeKey};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
 /// Addresses of seeds that are tried. Each round of silent ones takes three seconds.
@@ -42,7 +42,7 @@ impl Call {
         let socket = tally_quic::bind((Ipv6Addr::UNSPECIFIED, 0).into())
             .or_else(|_| tally_quic::bind((Ipv4Addr::UNSPECIFIED, 0).into()))?;
         let config = QuicConfig { key, genesis, callers: None, external_address: None, groups: AddressGroups::Public };
-        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().map_err(threads::explain)?;
+        let runtime = threads::runtime(1)?;
         let quic = runtime.block_on(async { Quic::start(socket, config) })?;
         let mut called = Err(QuicError::NoWay(NoWay::NobodyToAsk));
         let mut left = MAX_SEED_ADDRESSES;
