@@ -129,13 +129,17 @@ fn unknown_key(path: &Path, line: usize, typed: &str) -> Mistake {
 
 /// The mistake for a value that cannot be read, or for a text that is not TOML.
 pub fn explain(path: &Path, text: &str, error: &toml::de::Error) -> Mistake {
-    let message = format!("the configuration {}{}", path.display(), locate(text, error));
-    Mistake { message, hint: mistake_in(text, error).key.as_deref().and_then(hint) }
+    let mistake = mistake_in(text, error);
+    let message = format!("the configuration {}{}", path.display(), after_path(&mistake));
+    Mistake { message, hint: mistake.key.as_deref().and_then(hint) }
 }
 
 /// Where a TOML text has a mistake and what the parser says, such as `, line 2: mempool: invalid type`.
 pub fn locate(text: &str, error: &toml::de::Error) -> String {
-    let mistake = mistake_in(text, error);
+    after_path(&mistake_in(text, error))
+}
+
+fn after_path(mistake: &TomlMistake) -> String {
     if mistake.line.is_some() { format!(", {mistake}") } else { format!(": {mistake}") }
 }
 
