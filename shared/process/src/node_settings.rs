@@ -116,7 +116,10 @@ pub fn lines(text: &str) -> BTreeMap<String, usize> {
 }
 
 fn unknown_key(path: &Path, line: usize, typed: &str) -> Mistake {
-    let message = format!("the configuration {}, line {line}: there is no setting {}", path.display(), quoted(typed));
+    // Quotes and escapes show a key that is empty, or that has spaces or invisible characters.
+    let is_visible = !typed.is_empty() && typed.chars().all(|character| character.is_ascii_graphic());
+    let name = if is_visible { quoted(typed) } else { format!("{:?}", quoted(typed)) };
+    let message = format!("the configuration {}, line {line}: there is no setting {name}", path.display());
 
     match nearest(typed, FORMS.iter().map(|(key, ..)| *key)) {
         Some(key) => Mistake { message: format!("{message}; did you mean {key}?"), hint: hint(key) },

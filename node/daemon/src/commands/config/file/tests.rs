@@ -44,6 +44,8 @@ fn mistakes_are_named_with_line_and_key() {
         ("\nlissten = 1", "line 2: there is no setting lissten; did you mean listen?", "listen = '127.0.0.1:9740'"),
         ("rpc_user = 'me'", "line 1: there is no setting rpc_user; did you mean rpc-user?", "rpc-user = 'me'"),
         ("mempool = 1\nserver = 1", "line 2: there is no setting server", "node run --help"),
+        ("'' = 1", r#"line 1: there is no setting """#, "node run --help"),
+        ("'mempool\u{200b}' = 1", r#"no setting "mempool\u{200b}"; did you mean mempool?"#, "mempool = 300"),
         ("config = 'other.toml'", "line 1: there is no setting config", "node run --help"),
         ("mempool = 1\nzone.a = 1\nzone.b = 1\narea = 1", "line 2: there is no setting zone", "node run --help"),
         ("rpc-password = '''\nserver\n'''\nserver = 1", "line 4: there is no setting server", "node run --help"),
