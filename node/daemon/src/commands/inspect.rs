@@ -18,8 +18,7 @@ use tally_primitives::fields::{self, Field};
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid, Wtxid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::{CompactTarget, Target, Work};
-use tally_primitives::printable::is_misleading;
-use tally_primitives::printable::quoted;
+use tally_primitives::printable::{is_misleading, quoted};
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::text::{self, hex_digits};
 use tally_primitives::transaction::{OutPoint, Transaction};
@@ -524,35 +523,49 @@ fn inspect_next_bits(args: &NextBitsArgs) -> Result<()> {
     }
 
     let name = "standard input";
-    let answer = |bytes: &mut Vec<u8>| {
-        let text = text::decode_in_place(bytes).map_err(|error| unreadable(name, &error.into()))?;
-        let lines = (1u64..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
-        let answers = lines.map(|(number, line)| match differences(line) {
-            Some((time, height)) => Ok(asert(anchor, args.spacing, args.half_life, time, height, limit)),
-            None => Err(CommandError::usage(format!(
-                "line {number} is not `time_difference height_difference`: {:?}",
-                quoted(line)
-            ))),
-        });
-        answers.collect::<Result<Vec<_>>>()
-    };
+    let mut bytes = read_list(io::stdin().lock(), name, |start| check_start_of_differences(start, name))?;
+    let list = text::decode_in_place(&mut bytes).map_err(|error| unreadable(name, &error.into()))?;
 
-    // A list has no letters, so a start with one already has a wrong line.
-    let check_start = |start: &[u8]| match start.iter().any(u8::is_ascii_alphabetic) {
-        true => answer(&mut start.to_vec()).map(drop),
-        false => Ok(()),
-    };
-    let answers = answer(&mut read_list(io::stdin().lock(), name, check_start)?)?;
+    let next_bits = |Differences { time, height }| asert(anchor, args.spacing, args.half_life, time, height, limit);
+    let answers = parse_differences(&list).map(|line| line.map(next_bits)).collect::<Result<Vec<_>>>()?;
 
     let mut output = BufWriter::new(io::stdout().lock());
     let written = answers.iter().try_for_each(|bits| writeln!(output, "{bits}")).and_then(|()| output.flush());
     is_still_read(written).map(drop)
 }
 
-fn differences(line: &str) -> Option<(i64, i64)> {
-    let mut words = line.split_whitespace();
-    let (time, height) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-    words.next().is_none().then_some((time, height))
+/// How many seconds and blocks lie between the anchor and a block.
+struct Differences {
+    time: i64,
+    height: i64,
+}
+
+impl Differences {
+    fn parse(line: &str) -> Option<Differences> {
+        let mut words = line.split_whitespace();
+        let time = words.next()?.parse().ok()?;
+        let height = words.next()?.parse().ok()?;
+        words.next().is_none().then_some(Differences { time, height })
+    }
+}
+
+fn parse_differences(list: &str) -> impl Iterator<Item = Result<Differences>> {
+    let lines = (1u64..).zip(list.lines()).filter(|(_, line)| !line.trim().is_empty());
+    lines.map(|(number, line)| {
+        Differences::parse(line).ok_or_else(|| {
+            CommandError::usage(format!("line {number} is not `time_difference height_difference`: {:?}", quoted(line)))
+        })
+    })
+}
+
+/// A list has no letters, so a start with one already has a wrong line.
+fn check_start_of_differences(start: &[u8], name: &str) -> Result<()> {
+    if !start.iter().any(u8::is_ascii_alphabetic) {
+        return Ok(());
+    }
+
+    let list = text::decode(start).map_err(|error| unreadable(name, &error.into()))?;
+    parse_differences(&list).try_for_each(|line| line.map(drop))
 }
 
 fn target(option: &str, text: &str) -> Result<Target> {
