@@ -12,12 +12,16 @@ import os
 import re
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import nbformat
 from nbclient import NotebookClient
 from nbclient.exceptions import CellExecutionError, CellTimeoutError
+from traitlets.config import Config
 
 PYTHON = Path(__file__).parent
 NOTEBOOKS = PYTHON / "src/tallystick/lessons/notebooks"
@@ -55,26 +59,43 @@ def clean(notebook: Any) -> bool:
     return nbformat.writes(notebook) != before
 
 
+@contextmanager
+def open_client(notebook: Any, **options: Any) -> Iterator[NotebookClient]:
+    """What runs a notebook in a kernel.
+
+    Jupyter would choose free ports and close them until the kernel has started, so another program could take one. Socket files have no such gap.
+    """
+    with TemporaryDirectory() as directory:
+        # On Windows, Jupyter has only ports.
+        connection = {} if os.name == "nt" else {"transport": "ipc", "ip": f"{directory}/socket"}
+        yield NotebookClient(notebook, timeout=PATIENCE, config=Config(KernelManager=connection), **options)
+
+
 async def run(path: Path, answer: bool) -> str:
     """Runs a notebook from top to bottom, and returns its page. It runs as it is, or with an answer to each question."""
     notebook = nbformat.read(path, as_version=4)
     if clean(notebook):
         raise Wrong("it has outputs or another first cell; `python/run_lessons.py --clean` corrects that")
-    # The kernel warns that other users of this machine could read its connection.
-    quiet = ["--IPKernelApp.log_level=ERROR", "--InteractiveShell.colors=nocolor"]
-    client = NotebookClient(notebook, timeout=PATIENCE, extra_arguments=quiet, coalesce_streams=True, resources={"metadata": {"path": str(path.parent)}})
-    async with client.async_setup_kernel():
-        for index, (cell, following) in enumerate(zip(notebook.cells, [*notebook.cells[1:], None], strict=True)):
-            solution = SOLUTION.match(following.source) if following else None
-            question = cell.source
-            if solution and answer:
-                cell.source = solution[1]
-            await client.async_execute_cell(cell, index)
-            if solution:
-                expect("✓" if answer else "…", cell)
-                # The page shows the question, and the solution only to those who open it.
-                cell.update(source=question, outputs=[])
+
+    plain = ["--InteractiveShell.colors=nocolor"]
+    with open_client(notebook, extra_arguments=plain, coalesce_streams=True, resources={"metadata": {"path": str(path.parent)}}) as client:
+        async with client.async_setup_kernel():
+            await run_cells(client, answer)
     return page(notebook, path.name)
+
+
+async def run_cells(client: NotebookClient, answer: bool) -> None:
+    cells = client.nb.cells
+    for index, (cell, following) in enumerate(zip(cells, [*cells[1:], None], strict=True)):
+        solution = SOLUTION.match(following.source) if following else None
+        question = cell.source
+        if solution and answer:
+            cell.source = solution[1]
+        await client.async_execute_cell(cell, index)
+        if solution:
+            expect("✓" if answer else "…", cell)
+            # The page shows the question, and the solution only to those who open it.
+            cell.update(source=question, outputs=[])
 
 
 def expect(mark: str, question: Any) -> None:

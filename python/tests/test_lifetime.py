@@ -4,7 +4,10 @@ import gc
 import os
 import subprocess
 import sys
+from importlib import import_module
 from pathlib import Path
+from types import ModuleType
+from typing import Any
 
 import pytest
 
@@ -74,12 +77,31 @@ def test_network_ends_with_its_last_name() -> None:
     assert net.directory.exists() and alice.balance == 1000
 
 
-def test_notebook_keeps_no_old_network() -> None:
-    nbformat, nbclient = pytest.importorskip("nbformat"), pytest.importorskip("nbclient")
+@pytest.fixture
+def run_lessons(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
+    """The script beside the folder of the tests, which starts kernels."""
+    pytest.importorskip("nbclient")
+    monkeypatch.syspath_prepend(Path(__file__).parents[1])
+    return import_module("run_lessons")
+
+
+def run_notebook(run_lessons: ModuleType, cells: list[str]) -> Any:
+    nbformat = import_module("nbformat")
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(cell) for cell in cells])
+    with run_lessons.open_client(notebook, allow_errors=True) as client:
+        return client.execute()
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Jupyter has only ports there")
+def test_kernel_needs_no_port_that_others_could_take(run_lessons: ModuleType) -> None:
+    notebook = run_notebook(run_lessons, ["from ipykernel import get_connection_info", "get_connection_info(unpack=True)['transport']"])
+    assert notebook.cells[-1].outputs[0]["data"]["text/plain"] == "'ipc'"
+
+
+def test_notebook_keeps_no_old_network(run_lessons: ModuleType) -> None:
     start = "net = Network(nodes=1)"
     cells = ["from tallystick import Network", start, "first = net.directory", "net", "net.alice", "net.alice.pay(net.bob, 10**6)", start, "first.exists()"]
-    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(cell) for cell in cells])
-    nbclient.NotebookClient(notebook, allow_errors=True, timeout=120).execute()
+    notebook = run_notebook(run_lessons, cells)
     assert "not enough funds" in str(notebook.cells[-3].outputs)
     assert notebook.cells[-1].outputs[0]["data"]["text/plain"] == "False"
 
