@@ -48,12 +48,12 @@ struct App {
 }
 
 /// Answers requests until the node must stop, and finishes those that it has begun.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     context: Arc<Context>,
     guard: Arc<Guard>,
     encryption: Option<Encryption>,
-) -> io::Result<()> {
+) -> io::Result<Boxed<'static>> {
     let app = App {
         context: Arc::clone(&context),
         guard: Arc::clone(&guard),
@@ -61,7 +61,7 @@ pub async fn serve(
     };
     let router = Router::new().fallback(any(answer)).with_state(app);
     let serving = server(listener, guard, encryption).serve(router, async move { context.stopping().await });
-    run_apart("rpc", boxed(serving)).await
+    run_apart("rpc", boxed(serving))
 }
 
 /// During a repair: answers all requests with code -28, which Bitcoin Core uses while it starts. Runs until it is
@@ -214,15 +214,21 @@ impl Drop for Threads {
     }
 }
 
-/// Runs a server on threads of its own with this name, until it ends or this is dropped. So nothing that its clients ask
-/// for can delay the threads that carry the connections to peers.
-pub(crate) async fn run_apart(name: &str, server: Boxed<'static>) -> io::Result<()> {
+/// Starts a server on threads of its own with this name. So nothing that its clients ask for can delay the threads that
+/// carry the connections to peers. The returned future waits for the server's end, and dropping it ends the server.
+pub(crate) fn run_apart(name: &'static str, server: Boxed<'static>) -> io::Result<Boxed<'static>> {
     let runtime = start_runtime(
         Builder::new_multi_thread().worker_threads(THREADS).max_blocking_threads(SLOW_THREADS).thread_name(name),
     )?;
     let running = runtime.spawn(server);
-    let _threads = Threads(Some(runtime));
-    Ok(running.await?)
+    let threads = Threads(Some(runtime));
+
+    Ok(boxed(async move {
+        if let Err(error) = running.await {
+            tracing::error!(%error, "the {name} server has failed");
+        }
+        drop(threads);
+    }))
 }
 
 const MAX_WEBSOCKETS: usize = 64;

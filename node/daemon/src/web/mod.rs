@@ -33,7 +33,7 @@ use tally_web::server::{Encryption, Server};
 use tokio::net::TcpListener;
 
 use crate::driver::Core;
-use crate::machine::task::boxed;
+use crate::machine::task::{Boxed, boxed};
 use crate::machine::{HTTP_CONNECTIONS, clock, share_descriptors};
 use crate::rpc::methods::chain::difficulty;
 use crate::rpc::methods::network::count_peers;
@@ -65,14 +65,14 @@ impl Porter for UsersAndTokens {
 }
 
 /// Answers requests until the node must stop. If there is a `guard`, only its users see more than `/health`.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     context: Arc<Context>,
     hosts: AllowedHosts,
     guard: Option<Arc<Guard>>,
     encryption: Option<Encryption>,
     names: Option<PathBuf>,
-) -> io::Result<()> {
+) -> io::Result<Boxed<'static>> {
     let mut router = Router::new()
         .route("/metrics", get(metrics))
         .with_state(Arc::clone(&context))
@@ -87,7 +87,7 @@ pub async fn serve(
     let router = router.merge(Router::new().route("/health", get(health)).with_state(Arc::clone(&context)));
     let server = Server::new(Limited::new(listener, share_descriptors(HTTP_CONNECTIONS))).encrypted(encryption);
     let serving = server.serve(protect_site(router, hosts), async move { context.stopping().await });
-    run_apart("explorer", boxed(serving)).await
+    run_apart("explorer", boxed(serving))
 }
 
 async fn metrics(State(context): State<Arc<Context>>, headers: HeaderMap) -> Response {

@@ -11,6 +11,7 @@ use tally_primitives::params::Params;
 use tally_testing::node::{Place, TestNode, in_shell, stderr, wait_for};
 use tally_testing::skip;
 
+use super::explorer::get;
 use super::repair::{DAMAGED, FAILPOINTS, copy, mine};
 
 /// Files of a few blocks.
@@ -208,4 +209,38 @@ fn a_limited_address_space_is_named() {
 
     let log = node.log();
     assert!(log.contains("set MALLOC_ARENA_MAX=1, or raise the limit with ulimit -v"), "{log}");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_node_with_too_few_threads_answers_or_ends() {
+    if !cfg!(target_os = "linux") {
+        return skip::even_in_ci("only Linux limits the address space");
+    }
+
+    // `ulimit -u` would count the threads of other tests too. With such stacks, each GiB of address space is one thread.
+    const GIB: u64 = 1 << 30;
+    let stack_bytes = GIB.to_string();
+    let settings = [("RUST_MIN_STACK", stack_bytes.as_str()), ("MALLOC_ARENA_MAX", "1"), ("RAYON_NUM_THREADS", "1")];
+    let place = Place::new(&params());
+
+    for threads in 0..50 {
+        let limit_kib = (threads * GIB + GIB * 3 / 4) / 1024;
+        let limited = in_shell(&format!(r#"ulimit -v {limit_kib} || exit 77; exec "$0" "$@""#));
+        let name = format!("with-{threads}");
+        let mut node = TestNode::spawn_program(limited, &place, &name, &["--web-listen", "127.0.0.1:0"], &settings);
+
+        if node.try_wait_until_it_answers() {
+            assert_eq!(node.call("getblockcount", &[]), json!(0));
+            assert_eq!(get(&node, "/").status, 200);
+            return;
+        }
+
+        let code = node.wait();
+        if code == Some(77) {
+            return skip::even_in_ci("the address space has a lower limit already");
+        }
+        assert!(code == Some(1) && node.log().contains("ulimit"), "{threads} threads: {}", node.log());
+    }
+    panic!("the node never started");
 }

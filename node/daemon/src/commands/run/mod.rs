@@ -45,7 +45,7 @@ use crate::rpc::{self, Coinbases, Context};
 use crate::store::Store;
 use crate::store::directory::RULES_FILE;
 use crate::web;
-use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, hosts, open_socket};
+use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, cannot_start, hosts, open_socket};
 
 pub fn run(args: &RunArgs) -> Result<()> {
     let config = Config::resolve(args)?;
@@ -380,7 +380,7 @@ fn start_servers(process: &Process, context: &Arc<Context>, sockets: &Sockets, t
     let (rpc, rpc_address) = open_socket(&sockets.rpc)?;
     let encryption = process.encryption(process.guard.knows_certificates());
     let serving = rpc::serve(rpc, Arc::clone(context), Arc::clone(&process.guard), encryption);
-    tasks.spawn(boxed(log_failure("RPC", serving)));
+    tasks.spawn(serving.map_err(cannot_start)?);
     if let Some(socket) = &sockets.web {
         let (web, _) = open_socket(socket)?;
         let guard = process.config.web_closed.then(|| Arc::clone(&process.guard));
@@ -394,7 +394,7 @@ fn start_servers(process: &Process, context: &Arc<Context>, sockets: &Sockets, t
             encryption,
             process.config.web_names.clone(),
         );
-        tasks.spawn(boxed(log_failure("web", serving)));
+        tasks.spawn(serving.map_err(cannot_start)?);
     }
     let web_address = sockets.web.as_ref().map(|(_, address)| *address);
     let stratum = context.stratum.as_ref().map(|stratum| stratum.listen);
@@ -408,12 +408,6 @@ fn start_servers(process: &Process, context: &Arc<Context>, sockets: &Sockets, t
         tracing::info!(%fingerprint, "RPC and the explorer speak TLS with this certificate");
     }
     Ok(())
-}
-
-async fn log_failure(server: &str, serving: impl Future<Output = std::io::Result<()>>) {
-    if let Err(error) = serving.await {
-        tracing::error!(%error, "the {server} server has failed");
-    }
 }
 
 async fn show_progress(node: NodeHandle, bar: Bar) {

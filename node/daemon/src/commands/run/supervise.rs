@@ -389,7 +389,7 @@ pub(super) async fn nothing_to_wait_for(nothing_to_lose: &Notify, data_dir: &Pat
     }
 }
 
-fn cannot_start(error: std::io::Error) -> CommandError {
+pub(super) fn cannot_start(error: std::io::Error) -> CommandError {
     CommandError::failure(format!("cannot start: {error}"))
 }
 
