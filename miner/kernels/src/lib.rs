@@ -3,6 +3,10 @@
 //! It **forbids** itself all knowledge of blocks, transactions and networks. It knows only 80-byte headers and 32-byte
 //! targets, so any miner can use it. It also opens no files and no sockets.
 //!
+//! The engine is here because both the miner and the node (`--mine`) need it, and the node must not import the miner's
+//! program. A third crate would forbid nothing. With one crate, the benchmark can also compare the engine with a bare
+//! kernel.
+//!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
 //! | module | what |

@@ -55,8 +55,16 @@ def comparing(compare: Callable[[Any, Any], bool]) -> Callable[[Any, object], bo
 class Amount(Decimal):
     """An amount in TALLY. It is an exact `Decimal`, and calculates also with floats, fractions and the numbers of numpy.
 
-    A result such as `balance / 3` is rounded to whole notches only when it is paid.
+    A result such as `balance / 3` is rounded to whole notches only when it is paid. It is rounded to the nearest
+    notch, because rounding down would pay 0.79999999 for `0.7 + 0.1`. Text is never rounded: it may contain a typo.
+
+    A plain `Decimal` refuses to calculate with a float, and uses whatever precision the program has set. This class
+    always uses 28 digits, and takes a float for the number that Python prints, so 0.1 is one tenth. Only a comparison
+    with a float turns the amount into a float instead.
     """
+
+    # Why a `Decimal`: programs rely on its type, its text and its hash, so a separate class or whole notches would
+    # break them. Floats have no exact notches from 90 million TALLY on, and a `Fraction` is hard to read.
 
     def __new__(cls, amount: AnyAmount = 0) -> Amount:
         exact = amount if isinstance(amount, str) else as_decimal(amount)

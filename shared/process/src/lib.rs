@@ -5,6 +5,12 @@
 //! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs and
 //! of a node's settings, and where a local testnet keeps its files.
 //!
+//! One crate does this for all programs, because four copies would have different faults. `shared/primitives` cannot
+//! hold it, since that crate forbids I/O. Programs print through `lines`: `println!` panics if its reader has gone.
+//!
+//! Signals and proxies are features because they need tokio. We do not use the crate `ctrlc`: it takes over SIGHUP even
+//! if that signal was ignored at the start, which would end a miner under `nohup`.
+//!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
 //! | module | what |

@@ -4,6 +4,14 @@
 //!
 //! **Forbids** being imported: it is the only crate that may know the inside of both the node and the wallet.
 //!
+//! Commands that are each correct can still lose money in a sequence, and finding that takes thousands of random
+//! sequences. A process for each command and node would be too slow. A mock node would prove little, because the faults
+//! depend on the real mempool and real branches. So the daemon runs as a library, and the wallet's commands are called
+//! as functions. They still use JSON-RPC over a socket. Only `consent` starts the wallet as a process.
+//!
+//! A seed reproduces a failure. The test shrinks the sequence by omitting steps, and prints it as a shell script. These
+//! trials do not cover signals and terminals.
+//!
 //! # Map
 //!
 //! | file | what |
