@@ -10,6 +10,9 @@
 //! machine. So nothing that decides what happens may use `sin`, `exp`, `ln` or `powf`, whose last digits differ between
 //! machines. Formulas that are only printed or compared with a measurement may.
 //!
+//! The module `play` is here and not in the course, because it needs the private parts of a world. The playground, the
+//! worksheets and `tally testnet lab replay` all use it.
+//!
 //! # Map
 //!
 //! A module imports only from those above it in this table:

@@ -7,6 +7,9 @@
 //! [`view_model::ViewModel`] with what the nodes tell, gives its events to the page, and carries out the page's
 //! controls.
 //!
+//! Scenes and missions belong to the course, but they are here, in the folder `page/course`. A plug-in mechanism would
+//! need five extension points with one user each.
+//!
 //! A module imports only from those above it in this table:
 //!
 //! | module | content |

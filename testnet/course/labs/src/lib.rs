@@ -9,7 +9,8 @@
 //! An experiment is a function of its seed. It does not matter on how many cores the runs are spread.
 //!
 //! A new lab is a file in `simulated` that implements [`lab::Lab`], a subcommand in `commands/mod.rs`, and a line in
-//! `commands/all.rs`.
+//! `commands/all.rs`. Its arguments are in this crate too, so that a new lab touches one folder. The playground
+//! compiles the crate without them.
 //!
 //! **Forbids** clocks, threads and files outside of `commands` and `worksheet`, so the playground can run the other
 //! modules.
