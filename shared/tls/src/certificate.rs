@@ -99,6 +99,10 @@ impl CertificateFiles {
 
     /// Each further certificate has a subject of its own. Browsers refuse two with the same issuer and serial number (RFC
     /// 5280, 4.1.2.2), and OpenSSL looks only at the first of two with the same subject. Those that share both are replaced.
+    ///
+    /// Replacing the first certificate would change the fingerprint, and every client that knows it would refuse the
+    /// server. So a client that calls a new name sees the certificate for that name, with the first one behind it. All
+    /// other clients see only the first. A file that the operator names may also have several certificates of one key.
     fn add_names(&self, subject: &str, hosts: BTreeSet<&str>) -> Result<(), CertificateError> {
         let content = self.read()?;
         let known = self.chain(&content.certificate)?;

@@ -27,7 +27,7 @@ use crate::version::Version;
 /// 5. If it may be long, add it to [`Message::is_bulk`], and to `is_urgent` in `node/daemon/src/network/link.rs`.
 ///    If it answers a request and is expensive to make, add it to `price_of` in `node/core/src/node/serve.rs`.
 /// 6. Let a hostile peer send it in `node/core/tests/peer_protocol/misbehaviour.rs`.
-/// 7. Add it to the table in `docs/src/peers.md`.
+/// 7. Add it to the table in `docs/src/peer-protocol.md`. Show its bytes there, and add it to `tests/book.rs`.
 macro_rules! messages {
     ($(
         $(#[$attribute:meta])*

@@ -4,6 +4,11 @@
 //! sender sees none of them, but it sees the result: blocks have room and leave the transaction out. Such a block
 //! begins a *round*, in which overdue transactions are announced again. Only blocks begin rounds, so no peer gets one
 //! for free.
+//!
+//! A transaction is overdue after one whole round, then after 2, 4, 8 and every 16 rounds, until it expires. The node
+//! treats its own transactions and those of others alike. A miner that chooses small blocks looks like one that lacks
+//! transactions, so a round has a fixed size. Comparing mempools instead would need a new message, and would cost
+//! traffic when nothing is missing. The simulator checks in every random world that valid transactions are confirmed.
 
 use std::collections::BTreeMap;
 

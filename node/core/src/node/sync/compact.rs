@@ -125,7 +125,7 @@ pub(crate) struct Reconstruction {
     header: Header,
     key: ShortIdKey,
     slots: Vec<Slot>,
-    /// Short ids with their slots, by short id.
+    /// Short ids with their slots, sorted by short id. A hash map would gain nothing.
     wanted: Vec<(u64, u16)>,
     found: usize,
 }
@@ -243,9 +243,10 @@ impl Reconstruction {
 
 /// Compact blocks that lack transactions.
 ///
-/// Every peer that sends a compact block has its own reconstruction, so a bad copy spoils no other. The first sender is
-/// asked at once for the missing transactions. The others stand by, and are asked too when it takes too long. An answer
-/// ends a reconstruction, whether it was good or not, so a second answer finds nothing (CVE-2024-35202).
+/// Every peer that sends a compact block has its own reconstruction, so a bad copy spoils no other (CVE-2024-52921).
+/// The first sender is asked at once for the missing transactions. The others stand by, and are asked too when it takes
+/// too long. An answer ends a reconstruction, whether it was good or not, so a second answer finds nothing
+/// (CVE-2024-35202).
 #[derive(Debug, Default)]
 pub(super) struct CompactFetches {
     fetches: BTreeMap<(BlockHash, PeerId), Fetch>,
