@@ -139,6 +139,7 @@ impl AttackProcess {
         }
 
         // The process is not ours, so it gets no signal. The answer to its next report asks it to stop.
+        // A suspended attack stops only when it continues, and one of an earlier version ignores the answer.
         let pid = pid_of_attack(layout).unwrap_or_default();
         if let Some(watched) = lock(&self.watched).as_mut() {
             watched.must_stop = true;
@@ -148,7 +149,7 @@ impl AttackProcess {
         stopped.ok_or_else(|| Refusal::plain("refusal.attack-hangs").with_hint("hint.interrupt").with_code(1).into())
     }
 
-    /// Stops the attack only if the control room has started it.
+    /// Stops the attack only if the control room has started it. Closing a page must not end that of a terminal.
     pub fn stop_own(&self, layout: &Layout) -> Result<Answer, Error> {
         let Some(child) = self.take() else {
             // A page's "End" and the end of its scene both stop the attack.

@@ -2,6 +2,9 @@
 //!
 //! Nothing of it is stored. The crowd learns its coins from a node after each block, so it follows reorgs and restarts,
 //! and a network that starts again has neither a crowd nor a cap.
+//!
+//! The page and the terminal of `up` do not list the crowd's payments. Like the wallet, `tally show` and the explorer,
+//! the page draws the queue of `getmempoolqueue`, so that all views agree.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

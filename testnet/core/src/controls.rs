@@ -14,7 +14,7 @@
 //!    `testnet/cli/src/commands/mod.rs`. Python has it already, as `net.control(…)`.
 //!
 //! Names and fields are promises. `testnet/course/playground/tests/released.rs` has those of released versions, and
-//! `docs/src/metrics.md` lists them for users.
+//! `docs/src/control-api.md` lists them for users.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -2,6 +2,12 @@
 //!
 //! The crowd pays for each new block, and never by the clock. So the queue looks the same at any speed of the miners,
 //! and a paused network stands still. Each payment spends one confirmed coin, so no payment depends on another one.
+//!
+//! Nodes cap their own templates, also those for Stratum. Filling a real block would take about 4,000 payments, and a
+//! smaller limit in the consensus rules would need a new chain.
+//!
+//! The miners' wallet pays for the crowd's coins, because saved networks have none for it in their genesis block. The
+//! crowd's key lives only as long as the rush hour. So there is nothing to clean up, and its remaining coins are lost.
 
 use std::cmp::Reverse;
 
@@ -28,7 +34,8 @@ pub const HIGHEST_RATE: u64 = 100;
 /// What the crowd needs for a whole rush hour, in TALLY.
 pub const BUDGET_TALLY: u64 = 20;
 
-/// The crowd keeps its number of unconfirmed payments between these.
+/// The crowd keeps its number of unconfirmed payments between these. With fewer, a few quiet blocks would let the
+/// minimum fee in.
 pub const MIN_WAITING: usize = 30;
 pub const MAX_WAITING: usize = 100;
 

@@ -1,5 +1,6 @@
 //! What a network of real processes and a simulated one share: its shape, its controls, the decisions of the 51 %
-//! attack, and the sentences about them.
+//! attack, and the sentences about them. The translations are here because refusals and the attack's story are
+//! sentences too.
 //!
 //! This crate is the inside of a program. Its API may change in any version.
 //!

@@ -2,7 +2,8 @@
 //!
 //! Miners first take everything that pays more: what waits in the mempool (the *queue*), and what arrives in the
 //! meantime (the *inflow*). The forecast expects the inflow of the last few blocks to go on, and to vary as it has.
-//! It advises the lowest rate at which both together leave room in time.
+//! It advises the lowest rate at which both together leave room in time. The inflow counts also while the queue is
+//! short, because the queue is shortest just after a full block. An estimate reads at most 48 blocks of the queue.
 //!
 //! Just after a start the node has seen no inflow, and may lack the queue. Only then does the
 //! [record of past blocks](super::estimate) decide.
@@ -227,6 +228,7 @@ fn bytes_of(interval: &[Arrived]) -> u64 {
 }
 
 /// How much of the current interval is over, without a clock: its arrivals as a share of those of an average interval.
+/// A fixed half would overrate a crowd that pays right after each block, as the testnet's does.
 fn time_since_block(arrived: &[u64]) -> u64 {
     let Some((current, earlier)) = arrived.split_last() else { return 0 };
 

@@ -1,7 +1,8 @@
 //! The inflow: the transactions that have arrived during the last few blocks, whether they still wait or not.
 //!
 //! Time is counted in blocks, never in seconds, so a paused network looks the same at any moment. Transactions that
-//! return from a reorganisation or from `mempool.dat` have not arrived.
+//! return from a reorganisation or from `mempool.dat` have not arrived. The inflow is not saved, and has at most
+//! 96,000 entries.
 
 use std::collections::{BTreeMap, VecDeque};
 

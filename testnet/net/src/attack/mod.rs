@@ -6,6 +6,9 @@
 //! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
 //! verdict over RPC.
 //!
+//! An attack is a process of its own, and calls the control room about 30 times a second, over one connection. So an
+//! attack from a terminal appears there too, and the network survives its crash.
+//!
 //! A module imports only from those above it in this table:
 //!
 //! | module | what it holds |

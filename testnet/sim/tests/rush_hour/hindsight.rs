@@ -1,6 +1,6 @@
 //! Compares the advised fee rate with *hindsight*: the lowest rate that would have confirmed in time.
 //!
-//! With `--nocapture`, the tests print the table in `docs/src/mempool.md`.
+//! With `--nocapture`, the tests print the table under "Fee estimates" in `benches/README.md`.
 
 use std::fmt;
 

@@ -49,9 +49,9 @@ pub enum Demand {
     RichSender,
     /// Up to four payments for each block, and in every tenth block ten at 100 notches a byte.
     Bursts,
-    /// Independent payers, whose demand slowly rises above what blocks hold, and falls again.
+    /// Independent payers, whose demand moves between 50 and 140 % of what blocks hold, once in 100 blocks.
     Wave,
-    /// Independent payers with a steady demand. Blocks come at random, as with proof of work.
+    /// Independent payers with a steady demand of 95 %. Blocks come at random, as with proof of work.
     RandomIntervals,
 }
 

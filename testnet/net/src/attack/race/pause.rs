@@ -1,7 +1,11 @@
 //! Stops the race: for Enter, for the page, and before the attacker pays, publishes or gives up.
 //!
-//! The attack holds a lock, and the supervisor of the honest nodes pauses their miners for as long. The attacker's miner
-//! stops and starts when theirs do. Mining has no memory, so a pause favours neither side.
+//! The odds assume that publishing takes no time, and that nobody stops to read. Without a pause, the attacker could
+//! lose after she has won, and the bill would miss blocks.
+//!
+//! The attack holds a lock, and the supervisor of the honest nodes pauses their miners for as long. A lock needs no
+//! control room. The attacker uses her node's own miner, which stops and starts within milliseconds of theirs. A
+//! separate process would not. Mining has no memory, so the length of a pause favours neither side.
 
 use std::time::{Duration, Instant};
 

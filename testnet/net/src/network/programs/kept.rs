@@ -1,7 +1,7 @@
 //! Keeps the programs that a network began with, although `cargo build` replaces their files.
 //!
 //! An open file keeps its content when its name is given to another file. So a start only opens the programs, and they
-//! are copied when one is needed after a replacement.
+//! are copied when one is needed after a replacement. A hard link would fail across file systems.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
