@@ -170,6 +170,9 @@ impl OnlineWallet {
     ///
     /// The payment always spends the largest coin. So if copies of a state file pay at the same moment on two machines, both spend this coin (a double
     /// spend), and only one of the payments can ever be confirmed. For this, the sync must be older than the look that found the contract unpaid.
+    ///
+    /// So the payment often has change, even where other coins would match the amount. And if two copies of a wallet
+    /// fund different contracts at the same moment, one transaction is refused and its contract is cancelled.
     pub fn fund(&mut self, synced: &LockedState, to: LockHash, amount: Amount) -> Result<Transaction> {
         let snapshot = &synced.snapshot;
         let mut coins = self.wallet.spendable(snapshot);

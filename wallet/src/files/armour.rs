@@ -8,6 +8,8 @@
 //!
 //! The bytes are the format's version (u32, little-endian), the data in the one binary encoding, and the first four bytes of the SHA-256d of both.
 //! Text around the block is ignored, and so is what mail programs do to it: see [`plain`].
+//!
+//! Hexadecimal digits take 50 % more space than base64, but need no further crate.
 
 use std::collections::BTreeSet;
 

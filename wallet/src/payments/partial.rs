@@ -2,6 +2,10 @@
 //!
 //! All signatures of a transaction sign the same message. It covers the coins that are spent, but not the witness. So signatures belong to keys and
 //! not to inputs, they can be made in any order, any two copies can be combined, and the branch of a policy can be chosen at the end.
+//!
+//! Bitcoin's BIP 174 keeps signatures for each input, because there each one signs a single input with its own flags.
+//! Here a key signs once, however often it appears. The file has no names or labels, so it cannot call a stranger's
+//! address `family`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -2,6 +2,11 @@
 //!
 //! A miner can take a transaction only together with its unconfirmed ancestors, and only if all of them fit into the
 //! block. So the fee depends on the coins that it spends, and the fee rate on its size.
+//!
+//! Which ancestors a fee pays for:
+//! - An estimate pays for all that pay too little. With `--fee-rate` the wallet only warns.
+//! - `send --yes`, `retry --yes` and the funding of a contract pay for no stranger's ancestor. `bump` pays for all.
+//! - In light mode, only `speed-up` pays for ancestors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

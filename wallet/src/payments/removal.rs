@@ -1,5 +1,8 @@
 //! What a replacement (RBF) removes. A transaction's outputs disappear with it, and so does every transaction that
 //! spends them. Only [`Removal::find`] looks for those, for warnings, questions, refusals and advice.
+//!
+//! An `unsigned` order reserves no coins, so a higher fee may add one of them, also when the owner follows advice.
+//! `bump` and `cancel` then name that order.
 
 use std::collections::BTreeSet;
 

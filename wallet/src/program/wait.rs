@@ -56,6 +56,7 @@ impl WaitArgs {
 }
 
 /// How long each node may take for an answer, so that frozen nodes do not prolong the wait.
+/// `--timeout` limits each call, but to no less than 2 seconds, or 5 before the wait begins.
 pub(super) fn call_limit(time_left: Duration, nodes: usize) -> Duration {
     (time_left / u32::try_from(nodes.max(1)).unwrap_or(u32::MAX)).max(MIN_CALL_LIMIT)
 }

@@ -1,5 +1,16 @@
 //! The coins that the owner has agreed to spend. With `--coins` the owner names them. With `max` they *are* the amount,
 //! so another attempt with other coins would be another payment.
+//!
+//! The agreed coins are not part of the terms, or a repeated `send` with other coins would be a new payment. A repeated
+//! `send … max` is held to them like `retry`, also with a purpose, unless it names other coins: a script has not agreed
+//! to money that came since. The change of a replacement takes the place of a replaced coin, so that a `bump` of the
+//! parent does not strand the order. `bump` may still add a coin.
+//!
+//! Only the wallet file has `--coins` and `--max-fee`, so a restored wallet lacks them. An order that begins with
+//! `broadcast` has no agreement: its `retry` pays the same amounts with any coins of the same source.
+//!
+//! `View`, `SendRequest` and `OrderError` are public types whose fields and variants programs may list. So `Agreement`,
+//! `BlindSpot` and `Circumstances` are types of their own.
 
 use std::collections::BTreeSet;
 

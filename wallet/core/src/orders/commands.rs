@@ -8,6 +8,8 @@
 //! | in doubt, without a purpose, with the same [`Options`] | it asks | that order |
 //! | any other in doubt | it asks | an error |
 //! | paid, while its owner thinks that it is being cancelled | it asks | an error |
+//!
+//! Only `send` and `retry` sign for a blocked or failed order, because `bump` would have to guess its options.
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};

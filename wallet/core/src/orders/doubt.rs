@@ -6,6 +6,15 @@
 //! A block may also confirm a payment that its owner has cancelled. An owner who does not know that yet expects an equal
 //! `send` to take its place, but it would pay a second time. So that `send` puts the order in doubt, and is refused
 //! until the owner says which payment they mean.
+//!
+//! A doubt ends:
+//! - when `send` or `retry` reports the order, and exits with 0 or reaches its `--timeout`;
+//! - when the owner cancels or abandons the order, or uses `--again` once it is paid;
+//! - after Ctrl-C or SIGTERM in a wait that has printed the txid: when a `bump` or `speed-up` of the order or of a
+//!   descendant exits with 0. A dry run or a draft does not count, and the orders that it drops stay in doubt.
+//!
+//! If the reader of the output has gone before the txid is printed, the order stays in doubt. A crash between storing
+//! and printing leaves a doubt that the owner does not know of.
 
 use core::ops::Not;
 

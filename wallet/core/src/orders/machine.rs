@@ -161,6 +161,7 @@ pub struct Sending {
 pub enum Answer {
     Accepted,
     /// The node has seen the transaction, so it may still confirm.
+    /// A refusal holds back one attempt, not its order. Otherwise a refused `bump` would stop the payment.
     Refused,
     Missing,
     /// A node in this very program has refused it, so nobody else has seen it.

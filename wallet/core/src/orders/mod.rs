@@ -1,4 +1,4 @@
-//! Orders: why the wallet cannot pay twice.
+//! Orders: why one order is never paid twice.
 //!
 //! A signed transaction that has left the wallet cannot be called back. Answers get lost, nodes forget transactions, and a miner may confirm one that
 //! everybody else has replaced. So the wallet never asks whether a transaction has failed. It follows one rule instead:

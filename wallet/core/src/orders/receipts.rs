@@ -1,4 +1,8 @@
 //! Settled and cancelled are permanent. So such an order shrinks to a receipt, and without a purpose to its outcome.
+//!
+//! Outcomes stay in the wallet file, at about 40 bytes each. In `FILE.receipts` they would give every busy wallet a
+//! second file to back up. Without `--wait`, `retry` trusts an outcome even if a reorg of 100 blocks has removed the
+//! payment. A cancelled order that still has its receipt is refused with exit code 4, as scripts expect.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,6 @@
 //! A number does not identify an order: other wallets have the same numbers, and so does a restored backup.
+//!
+//! Two orders with the same number have the same reference once in 65,536 times.
 
 use core::fmt;
 use core::str::FromStr;

@@ -1,5 +1,12 @@
 //! The owner cancels a payment, and makes it again. The cancelled one may still confirm, so the new one must conflict
 //! with it.
+//!
+//! That also holds if the wallet has signed or seen the cancellation of a co-signer or a copy. `partial create` follows
+//! the rule without a question. A policy can spend the coin of a cancellation only once that is confirmed. For a second
+//! payment, the owner first abandons the cancelling order, or retries the confirmed one.
+//!
+//! `abandoned` is a status of its own, because `cancelled` promises that the order cannot confirm, and `cancelling`
+//! that equal payments conflict with it.
 
 use tally_primitives::hash::Txid;
 

@@ -337,6 +337,7 @@ impl<'a> Review<'a> {
 
     /// The order for which somebody else has signed this transaction: a co-signer or another copy of the wallet has raised the fee. It must pay the
     /// order in full, spend a coin of an attempt, and keep the rule. It joins only one order.
+    /// A descendant of a rival is not enough: it may be the next rent to the same landlord.
     pub(super) fn order_paid_by(&self, transaction: &Transaction) -> Option<OrderId> {
         let graph = &self.book.graph;
         let coins = inputs(transaction);

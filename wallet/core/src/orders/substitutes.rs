@@ -2,6 +2,13 @@
 //!
 //! There are three answers. *Yes*: [`Review::substitute`] names a transaction. *Cannot tell*: [`Review::blind_spot`]
 //! says why. Otherwise it is *no*. No clock takes part, because miners choose the times of their blocks.
+//!
+//! A substitute spends a coin of the wallet or of its policies, and pays one of the order's recipients. It is also
+//! *later*: the wallet did not know it when the order began, and its block was not final then. An equal payment without
+//! a purpose or `--again` counts if it was made while the order needed `retry`.
+//!
+//! A substitute stops `retry`, and also `bump` and `speed-up` of a paused order. A blind spot never stops a new order,
+//! `bump`, `cancel`, or sending a transaction again. Blocks that neither the wallet nor its node has seen stay unknown.
 
 use core::fmt;
 

@@ -2,6 +2,10 @@
 //! another branch?
 //!
 //! A node that is behind will get the missing payments. On another branch they are lost, and the owner must see that.
+//!
+//! The highest tip is in the wallet file, because people delete caches. It causes a write only while an order is open,
+//! or if the new blocks concern the wallet. A chain that was replaced by a shorter one counts as behind until it is as
+//! long.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! Payments from others. The payer can replace one while it is unconfirmed, and a reorganisation can take it out of the chain.
+//!
+//! An unconfirmed payment is reported as lost if another transaction spends one of its coins and pays the wallet less.
+//! That needs a node. A payment whose unconfirmed parent is replaced only disappears. A reorg that confirms the payer's
+//! fee bump is not a loss, but only light mode and a node that had the old block can tell.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

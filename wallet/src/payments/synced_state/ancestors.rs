@@ -15,6 +15,7 @@ use crate::payments::lookup::{MAX_READ, fetch};
 use crate::sources::{Nodes, NodesError};
 
 /// An attempt adds ancestors of about this many bytes to the wallet file. If a conflict lies beyond them, only `abandon` ends the order.
+/// It also adds at most `MAX_READ` (200) of them.
 const MAX_BYTES: usize = 100_000;
 
 #[derive(Default)]

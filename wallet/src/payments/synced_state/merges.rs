@@ -1,6 +1,8 @@
 //! The transactions of `coins merge` have megabytes, and every command would read them until they are final. But nobody
 //! waits for a merge: if it gets lost, its coins are still the wallet's. So after a few blocks the book keeps only its
 //! order, unless a payment spends from it. After a reorg, the node's stale block has the transaction.
+//!
+//! If the node lacks that block, the owner must merge again.
 
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;

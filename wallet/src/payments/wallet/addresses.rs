@@ -72,6 +72,11 @@ impl Wallet {
 impl Wallet {
     /// The address for payers without a label. It stays the same until it is paid or gets a label, and the next one was
     /// never shown before. A restored wallet always finds it.
+    ///
+    /// A payment gets the label of its address, so a labelled address must go to one payer only. The file stores the
+    /// index, because the counts of paid and shown addresses cannot tell it once a later address is paid first. So two
+    /// copies of a wallet may show different addresses. The field is optional in version 7: an earlier program drops it
+    /// when it writes, which loses no coins or labels.
     pub fn current_address(&mut self) -> Result<Address> {
         // If possible under the lock, so that no other process gives out the same one.
         let _lock = self.file.try_lock();

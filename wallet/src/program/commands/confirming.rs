@@ -1,4 +1,6 @@
 //! `send --wait` and `retry --wait`: follows the order without the wallet's lock, so that other commands can pay, bump and cancel.
+//!
+//! If a snapshot or light mode hides the block of a finished order, its stored outcome counts.
 
 use std::process;
 use std::sync::{Arc, Mutex};

@@ -20,6 +20,7 @@ use crate::sources::NodesError;
 ///
 /// A wallet on the command line (`--wallet`, or the `other` one) counts only if it has the owner's key: scripts name an unrelated wallet in
 /// every command.
+/// `TALLY_WALLET` counts only for a wallet that is gone from its place.
 pub(super) fn find_wallet(
     context: &Context,
     other: Option<&Path>,
@@ -43,6 +44,7 @@ fn name_missing_wallet(error: ProgramError) -> ProgramError {
 }
 
 /// A wallet that stays open from one look to the next. Whatever happens to its file, its keys can finish what has begun.
+/// If its passphrase changes, the program names the block before which the owner must act, until it can open the file.
 #[derive(Debug)]
 pub(super) struct OpenWallet {
     path: PathBuf,

@@ -123,6 +123,8 @@ fn warn_of_cancelling(context: &Context, synced: &SyncedState, terms: &Terms, co
 }
 
 /// Sends a transaction that belongs to no order.
+/// It spends other people's coins, or it came as hex and the wallet would have to ask for its passphrase. In the second
+/// case, `broadcast` warns that it cannot store an order.
 pub(super) fn send_foreign(
     context: &Context,
     params: &Params,

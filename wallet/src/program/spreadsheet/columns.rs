@@ -1,4 +1,17 @@
 //! Finds the columns of recipients and amounts. Cells and headings give the candidates, and [`decide`] chooses.
+//!
+//! Addresses, links and known names may be the recipients, and anything that reads as a number may be the amounts. A
+//! plain heading, such as `address`, `to`, `amount` or `total`, always makes a candidate, whose bad cells are errors. A
+//! heading for the payer, a note, another unit or another number rules a column out. A name beside an address is its
+//! label, unless its heading is plain too.
+//!
+//! | headings | result |
+//! |---|---|
+//! | `sender,receiver,amount`, `Name,Wallet,amount`, `address,price,total` | paid |
+//! | `recipient,address,amount`, `address,total,net` | refused: two headings could mean the same |
+//! | `address,hours,wage`, `address,price (EUR),total` | refused: the amount may be for one hour, or in euros |
+//! | `student,tutor,amount`, with a known name as the tutor | refused: the students may be misspelt recipients |
+//! | `from,amount`, `address,amount (EUR)` | refused: the only candidate is ruled out |
 
 use tally_primitives::names::Names;
 use tally_primitives::payment_request::PaymentRequest;

@@ -1,4 +1,8 @@
 //! The rows of a table that are not payments: titles, the headings, and totals.
+//!
+//! A title is refused if it may be a payment: it has an address, a known name, or an amount below a cell such as
+//! `amount`. So is one with a currency sign, a common currency such as EUR, or `notches` above amounts in TALLY. "Sat 2
+//! Jan" and "Bitcoin course" name no currency.
 
 use std::collections::BTreeSet;
 

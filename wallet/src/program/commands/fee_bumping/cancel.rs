@@ -22,6 +22,8 @@ use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::Scope;
 
 /// Cancels the order that has this transaction, whichever of its attempts it is.
+/// For the child of a `speed-up` that is only the child, and the payment goes on. A payment that was cancelled and made
+/// again is refused, with the new txid.
 pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let typed = args.payment.resolve(context)?;
     let consent = args.paying.consent;

@@ -77,6 +77,7 @@ fn plan_child(
     let child = planned.map_err(|error| error.with_withheld(wallet.withheld(snapshot)))?;
 
     // The usual limit counts that coin as sent, although only the payment is at stake.
+    // So the fee for an incoming payment must not exceed what it brings, unless `--max-fee` allows that.
     let fee = child.payment.fee;
     match parent.received_from_others(wallet) {
         Some(received) if limit == FeeLimit::Usual && fee > received => {
