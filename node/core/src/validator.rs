@@ -3,6 +3,9 @@
 //! It takes blocks in order, keeps the UTXO set in a map, and calls each rule of `shared/consensus`. It has no cache,
 //! no threads and no branches, and libsecp256k1 verifies each signature. [`Chain`](crate::chain::Chain) must reach the
 //! same verdicts and the same coins, only faster. Tests, the simulator and `tally node check --rules` compare the two.
+//!
+//! The rules run in the chain's order, so both name the same rule for a block with several faults. This file imports
+//! nothing from the rest of the node. It is not in `shared/consensus`, because that crate has no state.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,8 @@
 //!
 //! It **forbids** itself to know what the values mean, and all other crates but the miner's kernels to use vectors.
 //!
-//! [`Prefix`] hashes messages, together or one by one, after blocks that all of them begin with.
+//! [`Prefix`] hashes messages, together or one by one, after blocks that all of them begin with. Code that hashes many
+//! things should collect them first, and use the functions that end in `_each`.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.
 //!
@@ -19,7 +20,8 @@
 //!
 //! Where the processor has instructions for SHA-256 or no AVX2, one message is hashed after the other. Sixteen
 //! lanes with AVX-512 would hash faster still, but processors without those instructions then lower their clock for all
-//! other work too: a node gained less than with eight.
+//! other work too: a node gained less than with eight. Keystreams and square roots do without AVX-512 because most
+//! processors lack it, and each instruction set is one more copy to read and test.
 
 #[cfg(target_arch = "x86_64")]
 pub mod avx2;

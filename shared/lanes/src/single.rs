@@ -1,7 +1,8 @@
 //! SHA-256 of one message, which cannot be spread over lanes.
 //!
 //! On a processor without instructions for SHA-256, ring's assembly is much faster than sha2's portable code. But ring is
-//! too large for a browser, so a program chooses it with the feature `assembly`.
+//! too large for a browser, so a program chooses it with the feature `assembly`. The node does, because TLS needs
+//! ring anyway. With those instructions, ring is slightly slower than sha2.
 
 use std::fmt;
 

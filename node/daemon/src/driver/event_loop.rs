@@ -79,7 +79,7 @@ impl EventLoop {
     }
 
     /// In a sync, takes the next messages that are here already, which are mostly blocks. The node then connects them
-    /// together, which makes its batches of signatures larger, and each signature cheaper.
+    /// together, which makes its batches of signatures larger, and each signature cheaper. It never waits for a block.
     fn receive_more_blocks(&mut self) -> Result<(), Failure> {
         for _ in 1..BLOCKS_TOGETHER {
             let chain = self.core.node.chain();

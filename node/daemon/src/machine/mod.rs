@@ -461,6 +461,9 @@ pub fn raise_file_limit(max_inbound: usize) {
 
 /// glibc reserves 64 MB of address space for each thread. Under a limit, a process that uses little memory may then abort,
 /// or get no more threads. Neither failure names the limit.
+///
+/// The node neither replaces nor tunes the allocator. mimalloc takes more memory. With glibc, fewer arenas or a fixed
+/// mmap threshold save memory, but are slower. Only the container image limits the arenas.
 pub fn warn_if_address_space_is_limited() {
     if std::env::var_os("MALLOC_ARENA_MAX").is_some_and(|arenas| arenas == "1") {
         return;

@@ -67,7 +67,8 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     Ok(findings)
 }
 
-/// A trial of sled copies the whole index. A large one does without at the ordinary start of a node with all blocks.
+/// A trial of sled copies the whole index. A large one does without at the ordinary start of a node with all blocks,
+/// so sled may change that index before a refusal.
 fn needs_trial(config: &StoreConfig, engine: Engine, occasion: &Occasion) -> Result<bool, OpenError> {
     let bytes = || tree::total_bytes(&engine.entries_in(&config.directory.join(INDEX_DIRECTORY)).unwrap_or_default());
     if engine != Engine::Sled || bytes() <= QUICK_COPY_BYTES {

@@ -1,7 +1,7 @@
 //! Why an open store has failed.
 //!
 //! An error reaches the driver through the core, which only tells damage from a refusal. So the store itself keeps the
-//! cause of its first failure.
+//! cause of its first failure. `StoreError` belongs to a stable library, and cannot gain a variant for it.
 
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::StoreError;

@@ -2,6 +2,8 @@
 //!
 //! Each of the two may be a link to a disk that also has the operator's files. So the node deletes, moves, copies and
 //! closes only the entries that [`Maker::has_made`] accepts, and asks that only about the engine of its index.
+//!
+//! The exact name and kind decide, because a stored list of the node's files could itself be lost or outdated.
 
 use std::fs;
 use std::io;

@@ -3,6 +3,9 @@
 //! A value is its content, followed by a crc32c over table, key and content. So a read finds a flipped bit, and also a
 //! value that belongs to another key. A missing coin shows only in the count and the hash of the coin set, which are in
 //! [`Meta`].
+//!
+//! The key of a transaction is its whole txid. A prefix would save a twentieth of the index, but a look-up would become
+//! a scan without Bloom filters.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -20,7 +23,7 @@ use super::{Result, damaged};
 /// The version of the index's format. `migrate` converts the one before, and a newer one is refused.
 pub const INDEX_VERSION: u32 = 5;
 
-/// The version before it, which the first releases have written.
+/// The version before it, which the first releases have written. Those programs drop a converted index and rebuild it.
 pub const OLD_VERSION: u32 = 4;
 
 pub const META_KEY: &[u8] = b"meta";
@@ -79,7 +82,8 @@ pub enum Rebuilding {
 pub struct LockTag([u8; LockTag::SIZE]);
 
 impl LockTag {
-    /// Among a billion locks, two have the same tag with a chance of one in two million.
+    /// Among a billion locks, two have the same tag with a chance of one in two million. Their histories would
+    /// then be mixed. Their coins would not, because those are compared with the whole lock.
     pub const SIZE: usize = 10;
 
     pub fn as_bytes(&self) -> &[u8] {
@@ -87,7 +91,8 @@ impl LockTag {
     }
 }
 
-/// The secret behind the [`LockTag`]s of one index.
+/// The secret behind the [`LockTag`]s of one index. It is random, so two indexes of one chain differ in their bytes and
+/// in the order of their rows.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct TagKey([u8; 16]);
 
@@ -114,6 +119,9 @@ impl TagKey {
 }
 
 /// What a transaction paid to a lock and spent from it.
+///
+/// The row has its own txid and fee. A table from positions to txids would make it shorter, but each row of an answer
+/// would then need another read, which takes about as long as all else that the row costs through RPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryRow {
     pub txid: Txid,

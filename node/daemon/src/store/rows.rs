@@ -4,7 +4,7 @@
 //! they are made of is collected and sorted, and each row is made when the engine asks for it.
 //!
 //! The rows by transaction and by lock are in the same commit as the coins, so the history of an address always fits its
-//! coins.
+//! coins. A query waits while a flush makes its rows.
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;

@@ -169,6 +169,9 @@ pub struct CoinStats {
 
 impl CoinStats {
     /// The figures after these changes. Many are hashed on all processors, since a sum does not depend on the order.
+    ///
+    /// A coin that one change set creates and a later one spends is hashed, even if it never reaches the index. Hashing
+    /// the store's buffer instead would move these figures from the core into every store.
     pub fn after(self, changes: &CoinChanges) -> Self {
         if changes.len() <= HASHED_TOGETHER {
             return self.after_each(changes);

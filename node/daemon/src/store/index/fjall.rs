@@ -382,7 +382,7 @@ fn options() -> KeyspaceCreateOptions {
         .data_block_size_policy(BlockSizePolicy::all(BLOCK_SIZE))
         .filter_policy(FilterPolicy::all(filter))
         // In one piece, a run's filter and its list of blocks would each take 1 MB. They would push each other out of the
-        // cache, and be read again for a single key.
+        // cache, and be read again for a single key: fjall does not pin the filters of ingested runs.
         .filter_block_partitioning_policy(PartitioningPolicy::all(true))
         .index_block_partitioning_policy(PartitioningPolicy::all(true))
         .compaction_strategy(Arc::new(merging))

@@ -10,7 +10,8 @@
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
 //! - While it opens, sled overwrites what it cannot read, even after a single failed read. So an index that must not be
-//!   lost has a backup until all of it has been checked.
+//!   lost has a backup until all of it has been checked. Checking the copy instead would not help: the original would
+//!   need a second opening, where one failed read can destroy it.
 //! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic.
 
 use std::fs::{File, OpenOptions};

@@ -2,6 +2,9 @@
 //!
 //! A merge writes its result before it deletes its input. If the disk has no room for that, the merge is postponed, and
 //! commits continue without it.
+//!
+//! A second thread is no faster. The next run notices if this thread has failed. Merged tables are deleted at once,
+//! because fjall would keep them until its next merge.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -16,7 +19,8 @@ use tally_process::system::be_less_urgent;
 use super::internals::{self, Levels, MAX_RUNS};
 use crate::store::index::{IndexError, NICENESS, Result, io_error};
 
-/// Number of runs that are merged together, and size of a table file.
+/// Number of runs that are merged together, and size of a table file. An index keeps the number that it was created
+/// with. More runs make a sync a little faster, but the index larger and queries slower.
 pub const RUNS_MERGED: u8 = 8;
 pub const FILE_SIZE: u64 = 32 << 20;
 
