@@ -70,12 +70,12 @@ jobs:
           persist-credentials: false
 
       # Each release of Rust brings new lints, which must not fail a change that has nothing to do with them.
-      - name: Check formatting and lints with the version that we test
+      - name: Check formatting, lints and style with the version that we test
         shell: bash
         run: |
           rust=$(grep '^rust-version = ' Cargo.toml | cut -d '"' -f 2)
           rustup toolchain install "$rust" --no-self-update --profile minimal --component rustfmt,clippy
-          RUSTUP_TOOLCHAIN=$rust .ci/run fmt clippy
+          RUSTUP_TOOLCHAIN=$rust .ci/run fmt clippy style
 
       # This step builds the newest cargo-semver-checks, which may need a newer Rust than ours.
       - name: Compare the stable libraries with the releases

@@ -1,4 +1,4 @@
-//! Reads the terminal blocks of the book and compares their output. CONTRIBUTING.md explains them to writers.
+//! Reads the terminal blocks of the book and compares their output. docs/README.md explains them to writers.
 //!
 //! A line that starts with `$ ` is a command for `sh`, and a `\` at its end continues it. The lines up to the next command are what it prints:
 //!
@@ -88,4 +88,9 @@ pub fn command_lines(fences: &[Fence]) -> impl Iterator<Item = &str> {
         let lines = fence.lines.iter();
         lines.filter_map(|line| line.strip_prefix("$ "))
     })
+}
+
+/// Splits a terminal's line at pipes, `;`, `&` and parentheses.
+pub fn commands_of(line: &str) -> impl Iterator<Item = &str> {
+    line.split(['|', ';', '&', '(', ')'])
 }

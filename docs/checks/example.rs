@@ -1,4 +1,4 @@
-//! Compares the output in an example of the manual with what a terminal shows. CONTRIBUTING.md explains it to writers.
+//! Compares the output in an example of the manual with what a terminal shows. docs/README.md explains it to writers.
 //!
 //! An example is a real run, so it differs from every other run in its ids, addresses, ports and times. An id in an
 //! example stands for the same real id on the whole page. What else may differ is named by the block's [`Marks`].

@@ -3,7 +3,7 @@
 //! This crate is the inside of the tests. Its API may change in any version.
 //!
 //! The book itself is `docs/src` (mdBook); this crate builds no part of it. Its tests read the repository as text and run the built programs:
-//! `tests/tidy.rs` checks what CONTRIBUTING.md asks for, `tests/book.rs` compares the book with the programs.
+//! `tests` compares the book with the programs, and `style` checks what CONTRIBUTING.md asks for.
 //!
 //! What it forbids: being imported by anything but tests.
 //!
@@ -26,3 +26,12 @@ pub mod markdown;
 pub mod programs;
 pub mod rust;
 pub mod workspace;
+
+/// Fails with one complaint a line.
+///
+/// # Panics
+/// When there is a complaint.
+#[track_caller]
+pub fn assert_none(what: &str, complaints: &[String]) {
+    assert!(complaints.is_empty(), "{what}:\n{}", complaints.join("\n"));
+}

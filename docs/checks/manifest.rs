@@ -65,13 +65,14 @@ impl Manifest {
         self.table["package"].get("publish").and_then(Value::as_bool) != Some(false)
     }
 
-    /// This crate's name, and those of the workspace's crates that it imports directly or through others.
-    pub fn closure(&self, all: &[Manifest]) -> BTreeSet<String> {
+    /// The names of the workspace's crates that this one imports, directly or through others. The optional imports of
+    /// those others do not count.
+    pub fn imports(&self, all: &[Manifest]) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
-        let mut open = vec![self.name.clone()];
+        let mut open = self.edges("dependencies");
         while let Some(name) = open.pop() {
             if found.insert(name.clone()) {
-                open.extend(all.iter().filter(|it| it.name == name).flat_map(|it| it.edges("dependencies")));
+                open.extend(all.iter().filter(|it| it.name == name).flat_map(Manifest::required_edges));
             }
         }
         found
@@ -80,6 +81,15 @@ impl Manifest {
     /// Whether the lints are the workspace's.
     pub fn has_workspace_lints(&self) -> bool {
         self.table.get("lints").and_then(|lints| lints.get("workspace")).and_then(Value::as_bool) == Some(true)
+    }
+
+    fn required_edges(&self) -> Vec<String> {
+        let is_optional = |value: &Value| value.get("optional").and_then(Value::as_bool) == Some(true);
+        let dependencies = self.dependencies("dependencies");
+
+        let mut edges = self.edges("dependencies");
+        edges.retain(|edge| !dependencies.iter().any(|(name, value)| name == edge && is_optional(value)));
+        edges
     }
 
     /// The dependencies of one kind, those for particular targets included.

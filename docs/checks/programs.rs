@@ -10,6 +10,9 @@ use tally_testing::isolated;
 /// The programs of the workspace.
 pub const NAMES: [&str; 4] = ["miner", "node", "testnet", "wallet"];
 
+/// The commands of `tally` that have a page in the reference.
+pub const COMMANDS: [&str; 5] = ["miner", "node", "show", "testnet", "wallet"];
+
 /// The folder with the built programs.
 pub fn folder() -> PathBuf {
     tally_testing::programs::folder_with(&NAMES)
@@ -28,8 +31,8 @@ const UNWRAPPED: usize = 10_000;
 
 /// The unwrapped `--help` of `program` and of each subcommand, in the order of the help.
 pub fn help_texts(program: &str) -> HelpTexts {
-    static TEXTS: [OnceLock<HelpTexts>; NAMES.len()] = [const { OnceLock::new() }; NAMES.len()];
-    let index = NAMES.iter().position(|name| *name == program).expect("one of our programs");
+    static TEXTS: [OnceLock<HelpTexts>; COMMANDS.len()] = [const { OnceLock::new() }; COMMANDS.len()];
+    let index = COMMANDS.iter().position(|name| *name == program).expect("a command of `tally`");
     TEXTS[index].get_or_init(|| read_help_texts(program, Vec::new())).clone()
 }
 

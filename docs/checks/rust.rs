@@ -138,18 +138,26 @@ pub fn names_at_top(code: &str, depth: usize) -> Vec<(usize, String)> {
     found
 }
 
-/// [`names_at_top`] for the modules and items of `crate::MODULE`. `depth` counts from that module.
+/// [`names_at_top`] for the modules and items of `module`, which is `crate` or a path such as `crate::chain`. `depth`
+/// counts from that module.
 pub fn names_in_module(source: &str, module: &str, depth: usize) -> Vec<(usize, String)> {
     // Rewrite the paths as if the module were the crate.
-    let code = code_only(source).replace("crate::", "other::").replace(&format!("other::{module}::"), "crate::");
+    let outside = format!("{}::", module.replacen("crate", "other", 1));
+    let code = code_only(source).replace("crate::", "other::").replace(&outside, "crate::");
     names_at_top(&code, depth)
 }
 
-/// The modules in the tables at the top of a file, in their order.
+/// The names in the map at the top of a file, in their order. The map has tables, or a list such as ``- `name`: text``.
 pub fn mapped_modules(source: &str) -> Vec<String> {
-    let opening = opening_comment(source);
-    let first_cells = opening.lines().filter_map(|line| line.trim().strip_prefix('|')?.split('|').next());
-    first_cells.flat_map(crate::markdown::inline_code).collect()
+    fn first_cell(line: &str) -> Option<&str> {
+        match line.trim().split_at_checked(2)? {
+            ("| ", row) => row.split('|').next(),
+            ("- ", item) => Some(item.split_once(": ")?.0),
+            _ => None,
+        }
+    }
+
+    opening_comment(source).lines().filter_map(first_cell).flat_map(crate::markdown::inline_code).collect()
 }
 
 /// The name at the beginning of a path, or those in its braces.

@@ -52,6 +52,16 @@ pub fn files(folder: &str, extensions: &[&str]) -> Vec<SourceFile> {
     chosen.map(|path| SourceFile { path: path.clone(), text: read(path) }).collect()
 }
 
+/// Every Rust file of the project.
+///
+/// # Panics
+/// When it finds so few that a check of them would prove nothing.
+pub fn rust_files() -> Vec<SourceFile> {
+    let files = files("", &["rs"]);
+    assert!(files.len() > 20, "the walk over the repository found {} files", files.len());
+    files
+}
+
 /// The sorted paths of the project's files in a clone or an unpacked archive, without hidden folders.
 ///
 /// In a clone, a file belongs to the project after `git add`.

@@ -61,9 +61,21 @@ fn the_page_has_every_crate() {
     assert!(missing.is_empty(), "ARCHITECTURE.md lacks {missing:?}");
 }
 
+/// Each crate has a box. Its label is the folder, perhaps with a colon and more words. The caption names the other crates.
 #[test]
 fn the_picture_has_every_crate() {
     let picture = workspace::read("docs/src/images/architecture.svg");
-    let missing: Vec<String> = workspace::members().into_iter().filter(|folder| !picture.contains(&**folder)).collect();
+    let texts = picture.split("</text>").filter_map(|before| before.rsplit('>').next());
+
+    let mut shown: Vec<&str> = Vec::new();
+    for text in texts {
+        match text.split_once("No program imports ") {
+            Some((_, list)) => shown.extend(list.split([' ', ',', '.'])),
+            None => shown.extend(text.split(':').next()),
+        }
+    }
+
+    let mut missing = workspace::members();
+    missing.retain(|folder| !shown.contains(&folder.as_str()));
     assert!(missing.is_empty(), "architecture.svg lacks {missing:?}");
 }

@@ -3,22 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use tally_docs::console;
 use tally_docs::edits::{self, Edit};
-use tally_docs::markdown;
-use tally_docs::programs;
 use tally_docs::workspace::{self, SourceFile};
+use tally_docs::{assert_none, console, markdown, programs};
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
 const BITCOIN: &str = "docs/src/bitcoin.md";
-
-/// The start of an answer, which the reader must open.
-const ANSWER: &str = "<details><summary>Answer</summary>";
-
-/// Fails with one complaint a line.
-fn assert_none(what: &str, complaints: &[String]) {
-    assert!(complaints.is_empty(), "{what}:\n{}", complaints.join("\n"));
-}
 
 /// The folder of a path, with its slash; empty for the root.
 fn folder_of(path: &str) -> &str {
@@ -49,14 +39,6 @@ fn every_page_is_in_the_summary() {
         markdown::book_pages().into_iter().map(|page| page.path).filter(|path| path != SUMMARY).collect();
     assert!(there.len() > 10, "the walk over the book found {} pages", there.len());
     assert_eq!(listed, there);
-}
-
-#[test]
-fn exercises_are_only_in_the_course() {
-    let pages = ["Manual", "Reference"].into_iter().flat_map(markdown::pages_of_part);
-    let found: Vec<String> =
-        pages.filter(|page| workspace::read(&format!("docs/src/{page}")).contains(ANSWER)).collect();
-    assert_none("pages with exercises", &found);
 }
 
 #[test]
@@ -94,52 +76,23 @@ fn link_problem(page: &SourceFile, target: &str) -> Option<String> {
     (!anchors.iter().any(|there| there == anchor)).then(|| "no such heading".to_owned())
 }
 
+/// A reader who follows a link of the glossary must find the word there.
 #[test]
-fn nothing_is_left_to_fill_in() {
-    let mut complaints = Vec::new();
-    for page in markdown::all_pages() {
-        for (index, line) in page.text.lines().enumerate() {
-            if line.contains("<!--") || line.contains("TODO") {
-                complaints.push(format!("{}:{}: {line}", page.path, index + 1));
-            }
-        }
-    }
-    assert_none("unfinished pages", &complaints);
-}
+fn words_of_the_glossary_are_on_their_pages() {
+    let glossary = workspace::read("docs/src/glossary.md");
+    let entries: Vec<(&str, &str)> =
+        glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
+    assert!(entries.len() > 30, "the glossary has only {} entries", entries.len());
+    assert!(entries.is_sorted_by_key(|(words, _)| words.to_lowercase()), "the glossary is not in order");
 
-#[test]
-fn every_exercise_has_an_answer() {
-    let (mut exercises, mut complaints) = (0, Vec::new());
-    for page in markdown::book_pages() {
-        let paragraphs: Vec<&str> = page.text.split("\n\n").collect();
-        for (place, _) in paragraphs.iter().enumerate().filter(|(_, text)| text.starts_with("**Exercise.**")) {
-            exercises += 1;
-            if paragraphs.get(place + 1) != Some(&ANSWER) {
-                complaints.push(page.path.clone());
-            }
-        }
-    }
-    assert_none("exercises without an answer", &complaints);
-    assert!(exercises > 50, "{exercises} exercises were found");
-}
-
-/// A reader who follows a link of a glossary must find the word there.
-#[test]
-fn words_of_the_glossaries_are_on_their_pages() {
     let mut complaints = Vec::new();
-    for name in ["glossary.md", "course-glossary.md"] {
-        let glossary = workspace::read(&format!("docs/src/{name}"));
-        let entries: Vec<(&str, &str)> =
-            glossary.lines().filter_map(|line| line.strip_prefix("- **")?.split_once("**")).collect();
-        assert!(entries.len() > 30, "{name} has only {} entries", entries.len());
-        assert!(entries.is_sorted_by_key(|(words, _)| words.to_lowercase()), "{name} is not in order");
-        for (words, text) in entries {
-            let target = markdown::links(text).pop().unwrap_or_default();
-            let path = workspace::root().join("docs/src").join(target.split('#').next().unwrap_or_default());
-            let page = fs::read_to_string(path).unwrap_or_default().to_lowercase();
-            let missing = words.split(", ").filter(|word| !page.contains(&word.to_lowercase()));
-            complaints.extend(missing.map(|word| format!("{name}: '{word}' is not on the page '{target}'")));
-        }
+    for (words, text) in entries {
+        let target = markdown::links(text).pop().unwrap_or_default();
+        let path = workspace::root().join("docs/src").join(target.split('#').next().unwrap_or_default());
+        let page = fs::read_to_string(path).unwrap_or_default().to_lowercase();
+
+        let missing = words.split(", ").filter(|word| !page.contains(&word.to_lowercase()));
+        complaints.extend(missing.map(|word| format!("'{word}' is not on the page '{target}'")));
     }
     assert_none("words that lead nowhere", &complaints);
 }
@@ -152,47 +105,7 @@ fn program_of(command: &str) -> Option<&'static str> {
         "tally" => words.next()?,
         other => other.rsplit('/').next()?,
     };
-    programs::NAMES.into_iter().find(|program| *program == name)
-}
-
-/// Splits a terminal's line at pipes, `;`, `&` and parentheses.
-fn commands_of(line: &str) -> impl Iterator<Item = &str> {
-    line.split(['|', ';', '&', '(', ')'])
-}
-
-/// Whether a command starts one of our programs in another way than `tally PROGRAM`, which works after every kind of installation.
-fn lacks_tally(command: &str, is_inline: bool) -> bool {
-    let is_prefix = |word: &&str| word.contains('=') || ["time", "sudo", "nohup", "exec", "do"].contains(word);
-    let mut words = command.split_whitespace().skip_while(is_prefix);
-    let (Some(first), next) = (words.next(), words.next()) else {
-        return false;
-    };
-    let name = first.rsplit('/').next().unwrap_or(first);
-    let is_ours = programs::NAMES.contains(&name) || first.ends_with("target/release/tally");
-    match next {
-        // Alone in a sentence, it is the name of a program, a directory or a network.
-        None => is_ours && !is_inline,
-        // Node.js has the same name as our node.
-        Some(next) => is_ours && ![".js", ".mjs", ".ts"].iter().any(|ending| next.ends_with(ending)),
-    }
-}
-
-#[test]
-fn commands_start_with_tally() {
-    assert!(lacks_tally("A=1 target/release/wallet send", true) && lacks_tally("node", false));
-    assert!(!lacks_tally("tally wallet send", false) && !lacks_tally("node", true));
-    let mut complaints = Vec::new();
-    for page in markdown::all_pages() {
-        let (fences, prose) = markdown::split(&page.text);
-        let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
-        let in_blocks = console::command_lines(&fences).map(|line| (line, false));
-        for (line, is_inline) in in_blocks.chain(spans.iter().map(|span| (span.as_str(), true))) {
-            if line.starts_with("export PATH") || commands_of(line).any(|command| lacks_tally(command, is_inline)) {
-                complaints.push(format!("{}: {line}", page.path));
-            }
-        }
-    }
-    assert_none("commands that do not start with `tally`", &complaints);
+    programs::COMMANDS.into_iter().find(|program| *program == name)
 }
 
 /// `.ci/run edits` builds and runs them.
@@ -209,20 +122,22 @@ fn the_edits_of_the_course_apply() {
 #[test]
 fn options_exist() {
     let known: Vec<(&str, BTreeSet<String>)> =
-        programs::NAMES.into_iter().map(|name| (name, programs::options(name))).collect();
+        programs::COMMANDS.into_iter().map(|name| (name, programs::options(name))).collect();
     let has =
         |program: &str, option: &str| known.iter().any(|(name, options)| *name == program && options.contains(option));
     let mut complaints = Vec::new();
     for page in markdown::all_pages() {
         let (fences, prose) = markdown::split(&page.text);
         let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
-        for command in console::command_lines(&fences).chain(spans.iter().map(String::as_str)).flat_map(commands_of) {
+        for command in
+            console::command_lines(&fences).chain(spans.iter().map(String::as_str)).flat_map(console::commands_of)
+        {
             let options = programs::long_options(command);
             if let Some(program) = program_of(command) {
                 let missing = options.iter().filter(|option| !has(program, option));
                 complaints.extend(missing.map(|option| format!("{}: {program} has no {option}", page.path)));
             } else if command.starts_with("--") {
-                let missing = options.iter().filter(|option| !programs::NAMES.iter().any(|name| has(name, option)));
+                let missing = options.iter().filter(|option| !programs::COMMANDS.iter().any(|name| has(name, option)));
                 complaints.extend(missing.map(|option| format!("{}: no program has {option}", page.path)));
             }
         }
@@ -249,30 +164,6 @@ fn the_tests_against_hostile_peers_exist() {
     }
     assert_none("defences without a test", &missing);
     assert!(named > 40, "{named} tests are named");
-}
-
-#[test]
-fn decisions_are_indexed_and_complete() {
-    let index = workspace::read("docs/decisions/README.md");
-    let mut records = 0;
-    let mut complaints = Vec::new();
-    for record in workspace::files("docs/decisions", &["md"]) {
-        let name = record.path.trim_start_matches("docs/decisions/");
-        if name == "README.md" {
-            continue;
-        }
-        records += 1;
-        if !index.contains(&format!("]({name})")) {
-            complaints.push(format!("{name}: not in the index"));
-        }
-        for heading in ["\nStatus: ", "\n## Context\n", "\n## Decision\n", "\n## Consequences\n"] {
-            if !record.text.contains(heading) {
-                complaints.push(format!("{name}: has no {heading:?}"));
-            }
-        }
-    }
-    assert_none("decision records", &complaints);
-    assert!(records > 0);
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! The examples of the README and the manual: what they must show, and how they are compared with another run.
+//! How the examples of the README and the manual are compared with another run.
 
 use tally_docs::example::{self, Marks, RealIds};
-use tally_docs::{console, markdown, workspace};
+use tally_docs::markdown;
 
 fn lines(text: &str) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
@@ -85,19 +85,5 @@ fn marks_name_what_depends_on_chance() {
     for (printed, is_right) in [("end", true), ("a 2.0 ██\nb 0.1\nend", false), ("a 2.0 ██\nb 1.0 ▎\nend", true)]
     {
         assert_eq!(matches(rows, "avx2 13.5 █\nend", printed), is_right, "{printed}");
-    }
-}
-
-/// Ids that a program has shortened count too.
-#[test]
-fn at_most_one_line_in_five_is_shortened() {
-    let pages = markdown::pages_of_part("Manual").into_iter().map(|page| format!("docs/src/{page}"));
-    for page in pages.chain(["README.md".to_owned()]) {
-        let (fences, _) = markdown::split(&workspace::read(&page));
-        let steps = fences.iter().filter(|fence| console::is_console(fence)).flat_map(console::steps);
-        let output: Vec<String> = steps.flat_map(|step| step.output).collect();
-
-        let shortened = output.iter().filter(|line| line.contains(console::ANYTHING)).count();
-        assert!(5 * shortened <= output.len(), "{page}: {shortened} of {} lines are shortened", output.len());
     }
 }

@@ -1,4 +1,4 @@
-//! The book, the manifests and the style of the code.
+//! Compares the book with the programs and the source. `../style` has the checks of style.
 
 mod architecture;
 mod book;
@@ -6,8 +6,5 @@ mod checks;
 mod command_lines;
 mod examples;
 mod manifests;
-mod node;
 mod reference;
 mod site;
-mod tidy;
-mod wallet;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::{env, fs};
 
-use tally_docs::programs::{NAMES, help_texts};
+use tally_docs::programs::{COMMANDS, help_texts};
 use tally_docs::workspace;
 use tally_rpc::methods::{Group, METHODS};
 
@@ -15,7 +15,7 @@ const SHARED_BY: usize = 3;
 
 #[test]
 fn generated_pages_are_current() {
-    let command_lines = NAMES.map(|program| (format!("docs/src/cli-{program}.md"), command_line_page(program)));
+    let command_lines = COMMANDS.map(|program| (format!("docs/src/cli-{program}.md"), command_line_page(program)));
     let mut stale = Vec::new();
     for (path, text) in command_lines.into_iter().chain([("docs/src/rpc-methods.md".to_owned(), rpc_page())]) {
         let file = workspace::root().join(&path);

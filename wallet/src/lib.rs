@@ -7,7 +7,7 @@
 //! **Forbids** any knowledge of the node's inside: it speaks JSON-RPC (`tally-rpc`) or the peer protocol
 //! (`tally-wire`), and imports no crate of the node. The library does not know the program around it: command line,
 //! questions, hints and exit codes are in [`program`] alone, and only few modules touch files or connections
-//! (`docs/tests/tidy.rs` lists them). Secrets are erased from memory when dropped, and are in no debugging text,
+//! (`docs/style/code.rs` lists them). Secrets are erased from memory when dropped, and are in no debugging text,
 //! message or argument.
 //!
 //! # Map

@@ -12,8 +12,9 @@
 //!
 //! # Map
 //!
-//! These are the *parts* of the chain. Each owns its state and has no access to [`Chain`]; `docs/tests/node.rs` checks
-//! that.
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! These are the *parts* of the chain. Each owns its state and has no access to [`Chain`].
 //!
 //! | module | what |
 //! |---|---|
@@ -38,13 +39,13 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | `repair` | what happens if the store is damaged |
 //! | `open` | the start |
-//! | `accept` | headers, blocks, proposals, and the operator's verdicts |
 //! | `activate` | one step toward the best branch |
 //! | `pacing` | how many steps are taken at a time |
+//! | `accept` | headers, blocks, proposals, and the operator's verdicts |
 //! | `load` | what a step reads |
 //! | `verify` | witnesses outside a step |
-//! | `repair` | what happens if the store is damaged |
 //! | [`deployments`] | which changes of the rules are active |
 //! | [`query`] | questions about blocks, branches and filters |
 //! | [`review`] | what is wrong with a block |

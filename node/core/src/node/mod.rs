@@ -14,7 +14,7 @@
 //!
 //! # Map
 //!
-//! The modules, lowest first. Each imports only from those before it, and `docs/tests/node.rs` checks that.
+//! The modules, lowest first. Each imports only from those before it.
 //!
 //! These are the *parts* of the node. Each owns its state, also that for each peer, and has no access to [`Node`]. It
 //! returns what is to be done, and the node does it.

@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use super::{STYLES, content, scripts};
+use super::{content, scripts};
 use crate::scripts::{Script, join};
 
 #[test]
@@ -38,14 +38,6 @@ fn scripts_never_write_html() {
             assert!(!text.contains(word), "{name} has {word}");
         }
     }
-}
-
-#[test]
-fn scripts_and_styles_are_tidy() {
-    for Script { name, text } in scripts().into_iter().chain([Script::new("a style sheet", STYLES)]) {
-        assert!(!text.contains('\t') && !text.lines().any(|line| line.ends_with(' ')), "{name} is untidy");
-    }
-    assert!(STYLES.len() > 10_000);
 }
 
 #[test]

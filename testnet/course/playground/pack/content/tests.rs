@@ -72,11 +72,3 @@ fn scripts_never_write_html_and_load_nothing() {
         }
     }
 }
-
-#[test]
-fn scripts_and_styles_are_short() {
-    for (name, text) in files("js").into_iter().chain(files("css")) {
-        assert!(text.lines().count() <= 300, "{name} is long: split it");
-        assert!(!text.contains('\t') && !text.lines().any(|line| line.ends_with(' ')), "{name} is untidy");
-    }
-}

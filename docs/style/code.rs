@@ -1,0 +1,273 @@
+//! Words that belong to one place in the code, and are forbidden elsewhere.
+
+use tally_docs::workspace::{self, SourceFile};
+use tally_docs::{assert_none, rust};
+
+/// The code of the programs that people run.
+const PROGRAM_FOLDERS: [&str; 10] = [
+    "shared/process/src",
+    "node/daemon/src",
+    "wallet/src",
+    "miner/app/src",
+    "testnet/net/src",
+    "testnet/control-room/src",
+    "testnet/course/labs/src",
+    "testnet/course/class/src",
+    "testnet/cli/src",
+    "tally/src",
+];
+
+/// The module with what operating systems do differently, and the words that belong there.
+const SYSTEM_MODULE: &str = "shared/process/src/system";
+const SYSTEM_WORDS: [&str; 8] = [
+    "os::unix",
+    "os::windows",
+    "cfg(unix)",
+    "cfg(windows)",
+    "target_os",
+    "signal::unix",
+    "rustix::process",
+    "rustix::termios",
+];
+
+/// Folders whose result must depend on their arguments alone, and the words that would break that.
+const PURE_FOLDERS: [&str; 14] = [
+    "shared/meet/src",
+    "shared/lanes/src",
+    "shared/primitives/src",
+    "shared/consensus/src",
+    "shared/wire/src",
+    "shared/stratum/src",
+    "node/core/src",
+    "testnet/sim/src",
+    "testnet/ui/src",
+    "testnet/course/playground/src",
+    "testnet/core/src",
+    "testnet/course/labs/src/simulated",
+    "testnet/course/class/core/src",
+    "testnet/course/class/phone/src",
+];
+const IMPURE_WORDS: [&str; 14] = [
+    "HashMap",
+    "HashSet",
+    "Instant",
+    "SystemTime",
+    "RandomState",
+    "thread",
+    "tokio",
+    "std::env",
+    "std::fs",
+    "std::process",
+    "TcpListener",
+    "TcpStream",
+    "UdpSocket",
+    "getrandom",
+];
+
+/// Files that may have such a word, each with the reason.
+const PURE_NEVERTHELESS: [(&str, &str, &str); 2] = [
+    ("node/core/src/chain/ids.rs", "HashMap", "its hasher is the same in every run, unless a program sets a key"),
+    (
+        "testnet/course/class/phone/src/exports.rs",
+        "getrandom",
+        "the browser gives random bytes, and there is no other source in a module",
+    ),
+];
+
+/// Crates that use a processor's own instructions, which counts as unsafe.
+const UNSAFE_FOLDERS: [&str; 2] = ["miner/kernels/", "shared/lanes/"];
+
+/// Files outside of them with the word `unsafe`, each with the reason.
+const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
+    (
+        "testnet/course/playground/src/exports.rs",
+        "JavaScript finds functions by their names, and the attribute that keeps a name counts as unsafe",
+    ),
+    ("testnet/course/class/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
+];
+
+/// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
+const WALLET_PROGRAM: &str = "wallet/src/program/";
+const WALLET_PROGRAM_WORDS: [&str; 7] =
+    ["crate::program", "clap", "clap_complete", "TypedSecret", "unbuffered_input", "qrcode", "stdin"];
+
+/// Only the wallet's program prints. The library reports events, so none of its modules may have these words.
+const WALLET_PRINTING_WORDS: [&str; 8] = [
+    "stdout",
+    "stderr",
+    "IsTerminal",
+    "lines::say",
+    "lines::draw",
+    "lines::failure",
+    "tally_process::lines",
+    "note_slow_build",
+];
+
+/// Words with which the wallet's library reaches files and connections.
+const WALLET_DOOR_WORDS: [&str; 5] = ["std::fs", "std::env", "std::net", "std::process", "tally_process"];
+
+/// The only modules of the wallet's library that may have them, each with the reason.
+const WALLET_DOORS: [(&str, &str); 5] = [
+    ("wallet/src/sources/mod.rs", "asks several nodes at once, in threads"),
+    ("wallet/src/files/", "the wallet file and those beside it"),
+    ("wallet/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
+    ("wallet/src/sources/light/client.rs", "connections to peers"),
+    ("wallet/src/sources/light/by_identity.rs", "the same over QUIC"),
+];
+
+/// Where the code of a file has one of these words.
+fn uses<'a>(file: &SourceFile, words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    let code = rust::code_only(&file.text);
+    let places =
+        |word| rust::lines_with_word(&code, word).into_iter().map(move |line| format!("{}:{line}: {word}", file.path));
+    words.into_iter().flat_map(places).collect()
+}
+
+#[test]
+fn only_processor_instructions_are_unsafe() {
+    let mut complaints = Vec::new();
+    for file in workspace::rust_files() {
+        let is_allowed = UNSAFE_NEVERTHELESS.iter().any(|(path, _)| *path == file.path);
+        if is_allowed || UNSAFE_FOLDERS.iter().any(|folder| file.path.starts_with(folder)) {
+            continue;
+        }
+        complaints.extend(uses(&file, ["unsafe"]));
+    }
+    assert_none("unsafe code outside the crates for processor instructions", &complaints);
+}
+
+#[test]
+fn no_program_ends_for_a_lost_line() {
+    let mut complaints = Vec::new();
+    for folder in PROGRAM_FOLDERS {
+        for file in workspace::files(folder, &["rs"]) {
+            complaints.extend(uses(&file, ["print!", "println!", "eprint!", "eprintln!"]));
+        }
+    }
+    assert_none("lines that end a program when nobody reads (use tally_process::lines)", &complaints);
+}
+
+#[test]
+fn one_module_knows_operating_systems() {
+    let mut complaints = Vec::new();
+    for folder in PROGRAM_FOLDERS {
+        let files = workspace::files(folder, &["rs"]).into_iter();
+        // Tests run on Linux.
+        for file in files.filter(|file| !file.path.starts_with(SYSTEM_MODULE) && !file.path.ends_with("tests.rs")) {
+            complaints.extend(uses(&file, SYSTEM_WORDS));
+        }
+    }
+    assert_none("code for one operating system outside tally_process::system", &complaints);
+}
+
+#[test]
+fn programs_read_whole_files_with_a_limit() {
+    let mut complaints = Vec::new();
+    for folder in PROGRAM_FOLDERS {
+        // That module reads only what the kernel writes.
+        let is_checked = |file: &SourceFile| !file.path.starts_with(SYSTEM_MODULE) && !file.path.contains("tests");
+        for file in workspace::files(folder, &["rs"]).into_iter().filter(is_checked) {
+            complaints.extend(uses(&file, ["fs::read", "fs::read_to_string"]));
+        }
+    }
+    assert_none("reads without a limit (use tally_process::files::read)", &complaints);
+}
+
+#[test]
+fn one_module_names_bincode() {
+    let mut complaints = Vec::new();
+    for file in workspace::rust_files() {
+        if file.path.starts_with("shared/primitives/src/encode") {
+            continue;
+        }
+        complaints.extend(uses(&file, ["bincode"]));
+    }
+    assert_none("bincode outside tally_primitives::encode (docs/decisions/0004)", &complaints);
+}
+
+#[test]
+fn pure_crates_touch_no_world() {
+    let mut complaints = Vec::new();
+    for folder in PURE_FOLDERS {
+        for file in workspace::files(folder, &["rs"]) {
+            let is_allowed =
+                |word| PURE_NEVERTHELESS.iter().any(|(path, known, _)| *path == file.path && *known == word);
+            complaints.extend(uses(&file, IMPURE_WORDS.into_iter().filter(|word| !is_allowed(*word))));
+        }
+    }
+    assert_none("words that make a pure crate depend on more than its arguments", &complaints);
+}
+
+#[test]
+fn the_wallet_library_does_not_know_its_program() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("wallet/src", &["rs"]) {
+        let is_program = file.path.starts_with(WALLET_PROGRAM) || file.path == "wallet/src/main.rs";
+        if is_program || file.path.ends_with("tests.rs") || file.path.contains("/tests/") {
+            continue;
+        }
+        complaints.extend(uses(&file, WALLET_PROGRAM_WORDS));
+        complaints.extend(uses(&file, WALLET_PRINTING_WORDS));
+        if !WALLET_DOORS.iter().any(|(door, _)| file.path.starts_with(door)) {
+            complaints.extend(uses(&file, WALLET_DOOR_WORDS));
+        }
+    }
+    assert_none("the wallet's library does what belongs to its program, or to few modules", &complaints);
+}
+
+/// The rest of the control room must be readable without the course.
+#[test]
+fn one_module_of_the_control_room_imports_the_class() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("testnet/control-room/src", &["rs"]) {
+        if !file.path.starts_with("testnet/control-room/src/class/") {
+            complaints.extend(uses(&file, ["tally_class", "tally_class_core"]));
+        }
+    }
+    assert_none("the class's crates outside the control room's module `class`", &complaints);
+}
+
+#[test]
+fn tests_start_our_programs_in_isolation() {
+    let ours = ["CARGO_BIN_EXE_", "path_of(", "programs()", "programs::folder"];
+    let mut complaints = Vec::new();
+    for file in
+        workspace::rust_files().iter().filter(|file| file.path.contains("tests/") || file.path.ends_with("tests.rs"))
+    {
+        for (index, line) in file.text.lines().enumerate() {
+            let started = line.split_once("Command::new(").map_or("", |(_, rest)| rest);
+            if ours.iter().any(|program| started.contains(program)) {
+                complaints.push(format!("{}:{}", file.path, index + 1));
+            }
+        }
+    }
+    assert_none("programs that get the user's settings; use tally_testing::isolated::command", &complaints);
+}
+
+/// The types that hold the state of the parts of `Node`, each with its file.
+const NODE_STATE: [(&str, &str); 11] = [
+    ("peers/mod.rs", "PeerTable"),
+    ("peers/mod.rs", "Peer"),
+    ("peers/bans.rs", "BanList"),
+    ("peers/operator.rs", "Redial"),
+    ("discovery/mod.rs", "Discovery"),
+    ("inbound.rs", "InboundPeers"),
+    ("sync/mod.rs", "ChainSync"),
+    ("relay/mod.rs", "TransactionRelay"),
+    ("relay/blocks.rs", "BlockRelay"),
+    ("serve.rs", "RequestQueues"),
+    ("serve.rs", "ServeQueue"),
+];
+
+#[test]
+fn parts_of_the_node_have_private_fields() {
+    for (file, name) in NODE_STATE {
+        let code = rust::code_only(&workspace::read(&format!("node/core/src/node/{file}")));
+        let Some((_, rest)) = code.split_once(&format!("struct {name} {{")) else {
+            panic!("node/core/src/node/{file} does not declare {name}");
+        };
+
+        let fields = rest.split('}').next().unwrap_or(rest);
+        assert!(rust::lines_with_word(fields, "pub").is_empty(), "{name} has a public field: add a method instead");
+    }
+}

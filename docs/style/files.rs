@@ -1,0 +1,104 @@
+//! What holds for every file of the repository.
+
+use tally_docs::workspace::{self, IndexEntry};
+use tally_docs::{assert_none, rust};
+use tally_testing::skip;
+
+#[test]
+fn crates_and_modules_say_what_they_are() {
+    let mut complaints = Vec::new();
+    for file in workspace::rust_files() {
+        let opening = rust::opening_comment(&file.text);
+        if opening.trim().is_empty() && !file.path.ends_with("/tests.rs") {
+            complaints.push(format!("{}: does not open with `//!`", file.path));
+        }
+    }
+    assert_none("missing openings", &complaints);
+}
+
+#[test]
+fn unit_tests_stand_in_their_own_file() {
+    let mut complaints = Vec::new();
+    for file in workspace::rust_files() {
+        let code = rust::code_only(&file.text);
+        if code.lines().any(|line| line.trim_start().starts_with("mod tests {")) {
+            complaints.push(format!("{}: move `mod tests` to a sibling tests.rs", file.path));
+        }
+    }
+    assert_none("inline tests", &complaints);
+}
+
+#[test]
+fn texts_are_clean() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("", &["rs", "md", "toml", "svg", "sh", "js", "css"]) {
+        for (index, line) in file.text.lines().enumerate() {
+            if line.contains('\t') || line.ends_with(' ') || line.ends_with('\r') {
+                complaints.push(format!("{}:{}: a tab, or space at the end of the line", file.path, index + 1));
+            }
+        }
+        if !file.text.ends_with('\n') {
+            complaints.push(format!("{}: no line break at the end", file.path));
+        }
+    }
+    assert_none("untidy text", &complaints);
+}
+
+/// A browser gets only the file name of an import, so it does not notice a wrong folder. Editors and Node.js do.
+#[test]
+fn imports_of_scripts_lead_to_files() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("testnet", &["js"]) {
+        let folder = workspace::root().join(&file.path).with_file_name("");
+        let imports = [" from \"", "import(\""].into_iter().flat_map(|start| file.text.split(start).skip(1));
+        for path in imports.filter_map(|rest| rest.split('"').next()) {
+            if path.starts_with('.') && !folder.join(path).is_file() {
+                complaints.push(format!("{}: {path}", file.path));
+            }
+        }
+    }
+    assert_none("imports of files that do not exist", &complaints);
+}
+
+/// The files that git tracks, or `None` if the test is skipped.
+fn tracked_files() -> Option<Vec<IndexEntry>> {
+    let index = workspace::git_index(&workspace::root());
+    if index.is_none() && !workspace::root().join(".git").exists() {
+        skip::even_in_ci("it checks a clone, and this is an archive");
+    } else if index.is_none() {
+        skip::because("it needs git, which is missing or cannot read this clone");
+    }
+    index
+}
+
+/// Git for Windows checks out a link as a text file that contains the link's target.
+#[test]
+fn the_repository_has_no_symbolic_links() {
+    let Some(files) = tracked_files() else { return };
+    let links: Vec<String> = files.into_iter().filter(|file| file.is_link).map(|file| file.path).collect();
+    assert_none("symbolic links", &links);
+}
+
+#[test]
+fn the_checks_see_every_tracked_file() {
+    let Some(files) = tracked_files() else { return };
+    let seen = workspace::project_paths(&workspace::root());
+
+    let is_exempt = |path: &str| path.starts_with('.') || path.starts_with("fuzz/corpus/");
+    let paths = files.into_iter().map(|file| file.path).filter(|path| workspace::root().join(path).is_file());
+    let unseen: Vec<String> = paths.filter(|path| !is_exempt(path) && seen.binary_search(path).is_err()).collect();
+    assert_none("files that the lists in docs/checks/workspace.rs hide from the checks", &unseen);
+}
+
+/// pip builds the Python package from the files below `python` only.
+#[test]
+fn copies_in_the_python_package_are_current() {
+    for (original, copy) in [
+        ("LICENSE-APACHE", "python/LICENSE-APACHE"),
+        ("LICENSE-MIT", "python/LICENSE-MIT"),
+        ("testnet/examiner/student/node.py", "python/src/tallystick/lessons/smallest-node.txt"),
+    ] {
+        let is_current = workspace::read(original) == workspace::read(copy);
+        assert!(is_current, "the files differ; run: cp {original} {copy}");
+    }
+}
