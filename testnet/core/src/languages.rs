@@ -1,5 +1,30 @@
 //! The words of the pages, the missions and the worksheets. Each language has one file, which the scripts of the page
 //! read too: `languages/en.js`. What a text may contain is explained in `testnet/ui/src/page/common/words.js`.
+//! Commands and the answers for programs stay English.
+//!
+//! # A new language
+//!
+//! To add French, whose code is `fr`:
+//!
+//! 1. Copy `en.js` to `fr.js`. In the copy, rename `en` to `fr` after `export const`.
+//! 2. Translate the texts to the right of the colons, beginning with the language's own name. Keep the keys on the left
+//!    and their order. Leave in English what you want to translate later. You may move a `{name}`, and use it twice.
+//! 3. Write the plural forms that your language has, in this order: zero, one, two, few, many, other. English has *one*
+//!    and *other*. Polish has four: `{n|# blok|# bloki|# bloków|# bloku}`.
+//! 4. Import the file in `words.js`, and add it to `LANGUAGES` there and to [`FILES`] here.
+//! 5. Run `cargo test -p tally-testnet-core`. It names each text that is missing, or that lacks a value.
+//! 6. Run `tally testnet up`, and add `?language=fr` to the page's address, before the `#`. A button must not be much
+//!    longer than in English.
+//!
+//! The plans of lectures are files of their own, which `testnet/ui/src/page/course/lecture/mod.rs` lists. Where a
+//! language has none, the page offers the English one.
+//!
+//! # A new text
+//!
+//! It goes into every file, under the same key and at the same place. HTML names the key with `data-say`, or with
+//! `data-say-label`, `data-say-title` or `data-say-hint` for an attribute. A script uses `say`, or `parts` for a text
+//! with colours. A program uses [`LocalizedMessage::new`] or `Refusal::new`. Its answer has the English sentence for
+//! programs, as in `error`, and the key and the values for pages, as in `error_said`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -7,10 +7,10 @@
 //! | module | what |
 //! |---|---|
 //! | [`programs`] | the workspace's programs, built from today's source |
-//! | [`isolated`] | starts and parses commands without the user's settings and files |
+//! | [`isolated`] | starts and parses commands without the user's settings and files; every test of a program uses it |
 //! | [`skip`] | tests that need a tool or failpoints |
-//! | [`harness`] | the options of Rust's test harness, for our own |
-//! | [`port`] | a port on which nobody answers |
+//! | [`harness`] | the options of Rust's test harness, for a test with its own `main` |
+//! | [`port`] | a port on which nobody answers. A fixed port is allowed only in a network namespace of its own |
 //! | [`node`] | nodes as processes |
 //! | [`saved`] | one text in the encodings of editors and shells |
 //! | `unix` | signals, sessions, limits and tools |

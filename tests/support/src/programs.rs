@@ -1,4 +1,6 @@
 //! The workspace's programs, built from today's source.
+//!
+//! Cargo builds only the programs of a test's own package, so a test starts Cargo for the others.
 
 use std::collections::BTreeMap;
 use std::env;
