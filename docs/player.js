@@ -15,7 +15,7 @@
     /** Stops the running playground. Each needs a processor core, so a page runs only one. */
     let stop = () => {};
 
-    /** A button that loads the playground. It has 2 MB, so it must not load by itself in every chapter. */
+    /** A button that loads the playground. It is a large file, so it must not load by itself in every chapter. */
     const player = (text, address) => {
         const start = make(
             "button",

@@ -1,6 +1,10 @@
 //! `tally` contains the node, the wallet, the miner and the testnet in one program: `tally wallet send` is `wallet send`.
 //! A link to it with the name of one of these programs starts that program.
 //!
+//! One file is easier to install and to copy than four, and its parts always fit together. The four share most of their
+//! code, and a program called `node` on the `PATH` would hide Node.js. They can still be built one by one, which is
+//! quicker for somebody who works on one of them.
+//!
 //! This crate is the inside of a program. Its API may change in any version.
 //!
 //! Only this crate may import all four. It **forbids** itself to do any of their work: it chooses one and passes the
