@@ -22,6 +22,7 @@ pub use crate::toml_mistake::changed_sign;
 pub use long_file::check_long_file;
 
 /// The largest network file, in bytes. The largest genesis block that can be stored fits in.
+/// That is enough for 150,000 allocations.
 pub const MAX_FILE_BYTES: usize = 16 << 20;
 
 /// The version of the genesis block's header: the top bits 001, nothing rolled.

@@ -48,7 +48,8 @@ pub struct BlockchainInfo {
     pub size_on_disk: u64,
     /// Whether the node deletes old blocks.
     pub pruned: bool,
-    /// The node has all blocks from this height on. Absent if it has every block.
+    /// The node has all blocks from this height on. Absent if it has every block. After a snapshot it is present
+    /// although `pruned` is false, because the node deletes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pruneheight: Option<Height>,
     /// The most bytes that blocks may take. Absent without a limit.

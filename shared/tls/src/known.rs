@@ -2,6 +2,8 @@
 //!
 //! People write such lines, too, and copy the fingerprint from `openssl` or a browser. If a line cannot be read that may be
 //! for a server, the server must not count as new: then a stranger's certificate would be remembered in its place.
+//!
+//! What follows the fingerprint is a comment, and so is everything after `#`.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};

@@ -12,6 +12,7 @@ use super::endpoint::Endpoint;
 use super::inbox::{ConnectionSender, Input};
 
 /// The longest line that a server may send: jobs of pools that pay hundreds of miners in the coinbase are long.
+/// The server is not trusted, so its texts are also cleaned before they reach a terminal.
 const LINE_MAX_BYTES: usize = 128 * 1024;
 
 const READ_BYTES: usize = 4096;

@@ -16,7 +16,8 @@ pub const PROXY_HANDSHAKE_TIMEOUT_MS: u64 = 20_000;
 pub const PING_INTERVAL_MS: u64 = 60_000;
 /// How long a peer may take to answer a ping.
 pub const PONG_TIMEOUT_MS: u64 = 20_000;
-/// Characters of a user agent that we send and keep: enough for a name, a version and a comment.
+/// Characters of a user agent that we send and keep: enough for a name, a version and a comment. Longer ones are
+/// accepted, so that a name cannot split the network, and `getpeerinfo` shows them shortened.
 pub const MAX_USER_AGENT_KEPT: usize = 64;
 /// Messages of unknown kinds that we skip in a minute. A newer version may send a few.
 pub const MAX_UNKNOWN_FRAMES_PER_MINUTE: u64 = 20;
@@ -73,6 +74,7 @@ pub const LOW_WORK_MARK_EVERY: u64 = 128;
 /// … and at most this many bits: 32 KB, or 63 years of headers that are a minute apart.
 pub const MAX_LOW_WORK_MARKS: usize = 1 << 18;
 /// The second time, a header is kept once this many more (160 KB) have come: about 15 bits above it have matched.
+/// So a peer that sends another chain this time succeeds with a chance of one in 2^15.
 pub const MAX_LOW_WORK_HELD: usize = 2_000;
 
 // Blocks that are missing.
@@ -90,6 +92,7 @@ pub const MAX_STALL_TIMEOUT_MS: u64 = 64_000;
 /// Blocks that another peer had to deliver instead, without one of its own in between, before a staller is dropped.
 pub const MAX_STALLS: u32 = 3;
 /// How long a node that is far behind waits for the next block, since peers may take [`MAX_STALL_TIMEOUT_MS`].
+/// After that, miners get work on the active chain again, although a better header is known.
 pub const SYNC_PATIENCE_MS: u64 = 180_000;
 /// How long a deep reorganisation waits for the blocks of a still better branch, at first and at most.
 pub(crate) const MIN_REORG_DELAY_MS: u64 = 10_000;
@@ -169,7 +172,7 @@ pub const KNOWN_TRANSACTIONS: usize = 10_000;
 pub const REJECTED_TRANSACTIONS: usize = 20_000;
 /// Confirmed transactions that we remember, since peers go on announcing them: several full blocks.
 pub const CONFIRMED_TRANSACTIONS: usize = 20_000;
-/// Orphans that we keep for one peer …
+/// Orphans that we keep for one peer, whose own orphans are evicted to make room …
 pub const MAX_ORPHANS_PER_PEER: usize = 100;
 /// … and their bytes in memory: with all slots taken 30 MB.
 pub const MAX_ORPHAN_BYTES_PER_PEER: usize = 250_000;

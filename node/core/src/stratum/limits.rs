@@ -43,7 +43,7 @@ pub const REQUEST_BURST: u64 = 2_000;
 pub const REQUEST_REFILL_MS: u64 = 10;
 /// Bad requests that a miner may send at once: lines that make no sense, and shares that are refused for more than
 /// being late. A connection with more good shares than bad requests may send more: it may be a proxy for many miners,
-/// one of them broken.
+/// one of them broken. Shares of refused users do not count.
 pub const BAD_BURST: u64 = 50;
 pub const BAD_REFILL_MS: u64 = 2_000;
 

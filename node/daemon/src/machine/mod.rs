@@ -480,6 +480,7 @@ pub fn warn_if_address_space_is_limited() {
     }
 }
 
+/// The connection slots that a server gets: `limit`, or fewer where the system allows few open files.
 pub fn share_descriptors(limit: usize) -> usize {
     SCARCE.get().map_or(limit, |budget| budget.share(limit))
 }

@@ -2,7 +2,7 @@
 //!
 //! Wrong passwords for one user from one address are answered one after another, with a pause between. So many guesses
 //! at once take as long as the same guesses in turn. The right password does not wait, also from there: an address may
-//! belong to a whole school.
+//! belong to a whole school, or to a proxy in front of the node.
 //!
 //! A program could hang up instead of waiting: then the guess was wrong. So the pauses are counted whether somebody
 //! waits or not. A program that has not waited for the last [`MAX_DEBT`] learns nothing more until a part of it is over.

@@ -45,6 +45,7 @@ pub(crate) fn outbid(mempool: &Mempool, txid: Txid) -> Option<Outbid> {
     Outbid::in_queue(&queue(mempool), txid, &entry)
 }
 
+/// Any `estimate_mode` is accepted and ignored, because there is only one estimator.
 pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -> Result<Value> {
     let blocks: u32 = arguments.required("conf_target")?;
     if blocks == 0 || blocks > MAX_CONFIRMATION_TARGET {

@@ -67,6 +67,7 @@ pub(super) async fn getmininginfo(context: &Context) -> Result<Value> {
     json_of(&info.await?)
 }
 
+/// Accepts more than Bitcoin Core: `nblocks` of 0 or less means 120, and any negative `height` means the tip.
 pub(super) async fn getnetworkhashps(context: &Context, arguments: &Arguments) -> Result<Value> {
     let blocks: i64 = arguments.optional("nblocks")?.unwrap_or(HASH_RATE_BLOCKS);
     let height: i64 = arguments.optional("height")?.unwrap_or(-1);
@@ -381,7 +382,8 @@ fn word(rule: RuleId) -> &'static str {
 
 const MAX_GENERATED: u32 = 10_000;
 
-/// Without `maxtries`, a block may need this many hashes on average, which take some minutes.
+/// Without `maxtries`, a block may need this many hashes on average, which take some minutes. There is no default
+/// for `maxtries`: with Bitcoin Core's million, a call would return too few blocks and report success.
 const MAX_EXPECTED_TRIES: f64 = 4e9;
 
 pub(super) async fn generatetoaddress(context: &Context, arguments: &Arguments) -> Result<Value> {

@@ -288,6 +288,8 @@ fn ban_end(today: Timestamp, seconds: u64, absolute: bool) -> Timestamp {
     }
 }
 
+/// A file that was unreadable at the start is never replaced. The operator must fix the cause that the log names,
+/// restart the node, and repeat the ban.
 async fn save_bans(context: &Context) -> Result<Value> {
     let Some(directory) = context.bans_in.clone() else {
         let message = format!(

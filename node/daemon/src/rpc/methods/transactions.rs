@@ -370,7 +370,7 @@ fn verdict(transaction: &Transaction, outcome: Result<Accepted, Refusal>) -> Wit
 pub(crate) const SEND_METHOD: &str = "sendrawtransaction";
 
 /// Maximum number of transactions in one turn of the node's thread. They take some milliseconds, in which peers have to
-/// wait.
+/// wait. Those of one group are verified on all processors.
 pub(crate) const MAX_GROUP: usize = 128;
 
 #[derive(Clone)]
