@@ -1,5 +1,8 @@
 //! The files of a wallet, which survive a crash at any moment, and what is in them. The points at which tests end the
 //! program are here too, because they are the library's other door to the outside.
+//!
+//! `words`, `xpub` and `labels export` need only the wallet file, and none of the files beside it. If root runs a
+//! command, the wallet's files keep their owner. A new file that root names, such as a state file, belongs to root.
 
 pub(crate) mod address_list;
 pub mod archive;

@@ -1,4 +1,8 @@
 //! Questions to the owner, and passphrases. Questions go to standard error, so that standard output contains only results.
+//!
+//! Secrets are erased from memory after use. Until the process ends, parts of these may remain: a passphrase that was
+//! corrected while typing, a BIP 39 passphrase with accents in `restore` or `sweep`, and on Windows any typed or piped
+//! secret.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

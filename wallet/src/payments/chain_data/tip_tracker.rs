@@ -5,7 +5,7 @@
 //!
 //! The highest tip is in the wallet file, because people delete caches. It causes a write only while an order is open,
 //! or if the new blocks concern the wallet. A chain that was replaced by a shorter one counts as behind until it is as
-//! long.
+//! long. While the node is behind, only `orders` reports lost payments.
 
 use std::collections::BTreeSet;
 

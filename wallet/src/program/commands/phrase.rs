@@ -97,6 +97,7 @@ fn choose_spelling(
     }
 
     let mut spellings = earlier_extensions(typed);
+    // A paid wallet that was made on a Latin-1 terminal is also found from a terminal with UTF-8.
     let damaged = TypedSecret::on_latin1_terminal(&meant).filter(|secret| !secret.is_utf8());
     spellings.extend(damaged.map(TypedSecret::into_existing));
 

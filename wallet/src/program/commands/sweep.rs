@@ -1,4 +1,5 @@
 //! `wallet sweep`: moves everything to this wallet that belongs to other backup words, another wallet file with its policies, or loose keys.
+//! It makes one transaction for each policy, and for each channel's change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

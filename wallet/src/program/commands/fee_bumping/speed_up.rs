@@ -1,6 +1,7 @@
 //! `wallet speed-up` leaves a payment as it is. The wallet spends one of its outputs, to itself, with a fee that is
 //! enough for both (child pays for parent). Miners can include the child only together with its parent, so this works
 //! for payments from others too. If the node refuses the wallet's own payment alone, it gets both as a package.
+//! Light mode cannot send packages.
 
 use tally_primitives::hash::Txid;
 use tally_primitives::units::FeeRate;
