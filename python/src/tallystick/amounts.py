@@ -57,10 +57,14 @@ class Amount(Decimal):
 
     A result such as `balance / 3` is rounded to whole notches only when it is paid. It is rounded to the nearest
     notch, because rounding down would pay 0.79999999 for `0.7 + 0.1`. Text is never rounded: it may contain a typo.
+    Three rounded thirds of a balance may be one notch too much.
 
     A plain `Decimal` refuses to calculate with a float, and uses whatever precision the program has set. This class
     always uses 28 digits, and takes a float for the number that Python prints, so 0.1 is one tenth. Only a comparison
     with a float turns the amount into a float instead.
+
+    So an amount can equal a float and still have another hash. As the key of a dictionary, it matches decimals and
+    whole numbers, but not 1000.1.
     """
 
     # Why a `Decimal`: programs rely on its type, its text and its hash, so a separate class or whole notches would

@@ -54,6 +54,10 @@ class Network:
     """A new network of nodes that mine only when `mine` is called. It ends with `close`, with its `with` block, with its last name, or with this process.
 
     Methods name a node by its place in `nodes`, by its name or by the object. `web` is a port for the control room, in place of any free one.
+    To use another `tally` than the installed one, set `program` or the variable `TALLY`.
+
+    Networks, nodes, wallets and payments can be pickled, for example for a `ProcessPoolExecutor`. The copy controls the
+    same nodes on the same machine. It neither ends them nor keeps them running.
     """
 
     # The process that runs the nodes, and ends with its input. `None` if another process has started it.
@@ -215,7 +219,10 @@ class Network:
         return self.wallet("bob")
 
     def policy(self, words: str, *, name: str | None = None) -> Policy:
-        """Says who may spend coins, and when: `2 of (alice, bob, carol)`, or `alice and older(10 blocks)`. The book has the whole language."""
+        """Says who may spend coins, and when: `2 of (alice, bob, carol)`, or `alice and older(10 blocks)`. The book has the whole language.
+
+        The names are the people of the network, whose wallets remember the policy. The same text returns it again.
+        """
         return Policy(self, words, name)
 
     def channel(self, payer: Wallet, receiver: Wallet, amount: AnyAmount) -> Channel:
@@ -319,7 +326,11 @@ class Network:
         return result
 
     def show(self) -> None:
-        """Shows the control room's live page in the notebook. All its controls work there."""
+        """Shows the control room's live page in the notebook. All its controls work there.
+
+        A saved notebook keeps only a picture of the tree at the time of the call. Some notebooks deliver clicks only
+        while no cell runs.
+        """
         try:
             from .widget import Stage
         except ImportError as error:

@@ -29,6 +29,7 @@ def sweep(
     An executor decides where the calls run. Without one they run in threads, one for each core, which is right for everything that simulates:
     the work is done by other processes. Functions that compute much in Python itself need a `ProcessPoolExecutor`. Since Python 3.14,
     functions of a notebook need one that forks, with `mp_context=multiprocessing.get_context("fork")`.
+    Windows cannot fork: write the function in a file there, and import it.
     """
     for name, values in settings.items():
         if isinstance(values, str) or not isinstance(values, Iterable):

@@ -26,7 +26,10 @@ HALF = 10
 
 
 class Table(list[T]):
-    """A list of dataclasses, such as `node.mempool`. A notebook and a terminal show it as a table, and pandas, polars and `json` take it as it is."""
+    """A list of dataclasses, such as `node.mempool`. A notebook and a terminal show it as a table, and pandas, polars and `json` take it as it is.
+
+    A slice of a table is a table again. A list comprehension over it keeps exact amounts, which pandas does not plot.
+    """
 
     def __iter__(self) -> Iterator[T]:
         """Pandas, polars and `json` get simple rows with floats. They ask a list for nothing else, and pandas calculates with no other kind of number."""

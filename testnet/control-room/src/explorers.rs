@@ -2,6 +2,8 @@
 //!
 //! These pages share their origin with the page that holds the control token, and students change their nodes. So the
 //! proxy trusts no node. It builds each request and each response itself, and copies only the parts that it knows.
+//! It forwards the path, query and `Accept` of `GET` and `HEAD` requests. It blocks a node's scripts, its cookies, and
+//! its redirects to other places.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -3,6 +3,9 @@
 //! Nothing of it is stored. The crowd learns its coins from a node after each block, so it follows reorgs and restarts,
 //! and a network that starts again has neither a crowd nor a cap.
 //!
+//! A low fee can still get through. A node that restarts may mine one large block before it has the cap. Nodes that are
+//! cut off from the crowd run out of its payments, as in a partition or on an attacker's private branch.
+//!
 //! The page and the terminal of `up` do not list the crowd's payments. Like the wallet, `tally show` and the explorer,
 //! the page draws the queue of `getmempoolqueue`, so that all views agree.
 

@@ -281,7 +281,8 @@ async fn watch_scene(app: App) {
     }
 }
 
-/// A page joins the scene with `POST`, and leaves it with `DELETE`.
+/// `/api/scene/N`: the page that listens at `/api/events?page=N` joins the scene with `POST`, and leaves it with
+/// `DELETE`. Only our own page sends this.
 async fn scene(State(app): State<App>, Path(page): Path<PageId>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
@@ -458,7 +459,8 @@ async fn refuse_stranger(app: &App, request: Request) -> Response {
     refusal(StatusCode::UNAUTHORIZED, "controls need the token", Some(hint), 1)
 }
 
-/// Saves the network in its own directory. The client gets no part of it, and cannot choose the place.
+/// `POST /api/save`, for `testnet save`: saves the network as `saved.tar.gz` in its own directory. The client gets no
+/// part of it, and cannot choose the place.
 async fn save(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
@@ -466,8 +468,8 @@ async fn save(State(app): State<App>, request: Request) -> Response {
     carry_out(&app, move || controls.save().map(|()| json!({ "ok": true }))).await
 }
 
-/// An attack reports its state, or `null` if that has not changed, and gets the pace. Controls that take long must not
-/// delay it.
+/// `POST /api/attack`: an attack reports its state, or `null` if that has not changed. It gets the miners' `speed` and
+/// the allowed `steps`. Controls that take long must not delay it.
 async fn attack(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;

@@ -391,7 +391,8 @@ pub enum Event {
         kind: PulseKind,
         /// The hash of the block or the id of the payment.
         id: String,
-        /// The neighbour from which it came, as far as one can tell; missing where it started.
+        /// The neighbour from which it came, as far as one can tell; missing where it started. If the node does not
+        /// report the sender, this is the neighbour that had it first.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<usize>,
         to: usize,

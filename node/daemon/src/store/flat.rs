@@ -3,6 +3,9 @@
 //! Records are appended to `blocks-00000.dat`, `undo-00000.dat` and so on. When a file has reached its limit, the next
 //! one begins. A record survives a power cut after [`FlatFiles::sync`]. If a crash leaves a torn record at the end, the
 //! next start removes it ([`FlatFiles::recover`]).
+//!
+//! A peer's block may be stored before its parent. Each record begins with a magic word for its kind, so an unreadable
+//! sector costs only the record there.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};

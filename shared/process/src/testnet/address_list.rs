@@ -16,7 +16,7 @@ pub const ENDING: &str = ".addresses";
 pub const HEADING: &str =
     "# The locks of this wallet's addresses. The local testnet shows its owner's name for them.\n";
 
-/// The most locks in one list.
+/// The most locks in one list: half for receiving, and half for change. Later addresses get no owner's name.
 pub const MAX_LOCKS: usize = 10_000;
 
 /// Far more than that many lines, also in UTF-16.

@@ -1,5 +1,5 @@
 //! Testnets that a command does not use, but that its user may mean. They only appear in messages: no command chooses a
-//! network here.
+//! network here. `up` records the running ones in `~/.tallystick/running-testnets/`.
 
 use std::ffi::OsString;
 use std::hash::{BuildHasher, RandomState};

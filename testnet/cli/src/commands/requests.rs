@@ -1,4 +1,4 @@
-//! Sends requests to the running `up`, which Ctrl-Z may have suspended.
+//! Sends requests to the running `up`, which Ctrl-Z may have suspended. Its nodes keep running then.
 //!
 //! The system accepts connections for a suspended process, and keeps their requests until it continues. A payment would
 //! then be made long after its command was interrupted. So a harmless request always goes first.

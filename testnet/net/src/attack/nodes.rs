@@ -47,6 +47,8 @@ impl NamedNode {
     }
 
     /// The time limit also passes while the laptop sleeps, or after Ctrl-Z. So the call gets a second attempt.
+    /// An attack therefore survives a sleep, unless that interrupts a call that changes a node. It ends if the
+    /// merchant's or the attacker's node misses both attempts, which take a minute together.
     fn try_read<T>(&self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
         match call(&self.client) {
             Err(error) if error.is_timeout() && self.is_needed => call(&self.client),
