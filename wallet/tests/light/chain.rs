@@ -87,7 +87,7 @@ impl TestChain {
         let parent = self.blocks.last().unwrap().header;
         let anchor_time = self.blocks.get(1).map(|block| block.header.time);
         let stranger = LockHash::from_bytes([0x55; 32]);
-        let commitment = self.commitment().filter(|_| self.is_upgraded).map(FilterCommitment::output);
+        let commitment = self.commitment().map(FilterCommitment::output);
         let outputs = std::iter::once(output(stranger, 5_000_000_000)).chain(commitment);
         let coinbase = Transaction::coinbase(height, &[], outputs.collect());
         let transactions: Vec<Transaction> = std::iter::once(coinbase).chain(transactions).collect();
@@ -105,8 +105,13 @@ impl TestChain {
         self
     }
 
-    /// The filter commitment of the next block. The rule is active from [`ACTIVE_SINCE`].
+    /// The filter commitment of the next block, if its miner writes one. The rule is active from [`ACTIVE_SINCE`].
     fn commitment(&self) -> Option<FilterCommitment> {
+        // Hashing all filters for each block would take the benchmark hours.
+        if !self.is_upgraded {
+            return None;
+        }
+
         let below = self.filters.get(ACTIVE_SINCE - 1..)?;
         below.iter().fold(None, |previous, filter| Some(FilterCommitment::after(previous, &filter.hash())))
     }
