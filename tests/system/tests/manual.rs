@@ -1,4 +1,4 @@
-//! Follows each page of the manual from top to bottom, as a reader does. CONTRIBUTING.md explains the blocks to writers.
+//! Follows each page of the manual from top to bottom, as a reader does. docs/README.md explains the blocks to writers.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -139,6 +139,9 @@ fn run_block(fence: &Fence, computers: &mut [Terminal; 2], values: &mut Values) 
         fs::write(path, fence.lines.join("\n") + "\n").unwrap();
         return Ok(());
     }
+    if MARKS.iter().any(|mark| console::has_word(fence, mark)) {
+        return Ok(());
+    }
     if !console::is_console(fence) {
         let is_shell = ["sh", "bash", "shell"].iter().any(|language| console::has_word(fence, language));
         let has_commands =
@@ -150,11 +153,8 @@ fn run_block(fence: &Fence, computers: &mut [Terminal; 2], values: &mut Values) 
         };
     }
     let mut words = fence.info.split(',').skip(1).filter_map(|word| word.split('=').next());
-    if let Some(word) = words.find(|word| !WAYS.contains(word) && !MARKS.contains(word)) {
+    if let Some(word) = words.find(|word| !WAYS.contains(word)) {
         return Err(format!("unknown word '{word}' in the info string"));
-    }
-    if MARKS.iter().any(|mark| console::has_word(fence, mark)) {
-        return Ok(());
     }
     // The reader brings these files from the other computer.
     for name in fence.info.split(',').filter_map(|word| word.strip_prefix("copy=")) {
