@@ -10,9 +10,10 @@ use std::{fs, thread};
 use clap::Parser;
 use serde_json::Value;
 use tally_benches::aged;
-use tally_benches::tools::{Failure, Usage, copy_directory, exit_code, median};
+use tally_benches::tools::{Failure, Usage, bytes_on_disk, copy_directory, exit_code, median};
 
-/// Processor time of everyday commands on testnets of several ages. It includes the node and `testnet up`.
+/// Memory, disk space, and the processor time of everyday commands on testnets of several ages. The time includes the
+/// node and `testnet up`.
 #[derive(Parser)]
 struct Args {
     /// The program to measure; with several, each gets its own columns
@@ -80,6 +81,10 @@ fn measure_commands(args: &Args, tally: &Path, blocks: u32) -> Result<Figures, F
     net.wait_until_quiet();
 
     let mut figures = Figures::new();
+    let node = net.pids.get(1).and_then(|pid| Usage::of(*pid)).ok_or("the node has ended")?;
+    figures.insert("MB of the node's memory", node.resident_mb);
+    figures.insert("MB on disk", bytes_on_disk(scratch.path())? as f64 / 1e6);
+
     figures.insert("miners' first scan", net.cost("wallet -w miner balance")?);
     for (name, words) in [
         ("miners' balance after a block", "wallet -w miner balance"),
