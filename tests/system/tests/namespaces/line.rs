@@ -1,5 +1,6 @@
 //! A slow line between two namespaces, and how long a new block waits on it behind old ones.
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -63,8 +64,21 @@ const MARGIN_BYTES: u64 = 5_000_000;
 /// Between the arrival of one new header and the next new block.
 const PAUSE: Duration = Duration::from_millis(300);
 
+/// How many new headers a node has received during a download.
+struct Headers {
+    all: usize,
+    /// Those that arrived before an old block which the node had requested earlier.
+    overtaking: usize,
+}
+
+/// The heights of the blocks that `receiver` has requested from `sender`, and not received yet.
+fn requested_heights(receiver: &Node, sender: &Node) -> BTreeSet<u64> {
+    let peer = receiver.call_to(sender).expect("the connection lasts");
+    peer["inflight"].as_array().unwrap().iter().filter_map(Value::as_u64).collect()
+}
+
 /// A node downloads a block for each payment, while its peer mines new ones. Prints a row of the table.
-fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]) -> Option<()> {
+fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]) -> Option<Headers> {
     let (near, far) = (or_skip(Namespace::new())?, or_skip(Namespace::new())?);
     let _line = or_skip(Line::lay([&near, &far], 0, AT_HOME))?;
     let sender = Node::start(programs, &far, &[]);
@@ -77,13 +91,18 @@ fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]
     let progress = || Some((receiver.call_to(&sender)?["bytesrecv"].as_u64()?, Instant::now()));
     let first = until("the download runs", || progress().filter(|(bytes, _)| *bytes > MARGIN_BYTES));
     let (mut last, mut waits) = (first, Vec::new());
+    let mut overtaking_headers = 0;
     loop {
+        let requested = requested_heights(&receiver, &sender);
         let mined = Instant::now();
         let hash = sender.mine();
         tally_launch::until(Duration::from_secs(120), Duration::from_millis(5), || receiver.client.header(&hash).ok())
             .expect("the header arrives");
         let (wait, now) = (mined.elapsed(), progress().expect("the connection lasts"));
         waits.push(wait.as_secs_f64());
+        if !requested_heights(&receiver, &sender).is_disjoint(&requested) {
+            overtaking_headers += 1;
+        }
         if now.0 > all_bytes - MARGIN_BYTES {
             break;
         }
@@ -97,18 +116,21 @@ fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]
     let rate = (last.0 - first.0) as f64 * 8e-6 / (last.1 - first.1).as_secs_f64();
     let carrier = peer["carrier"].as_str().unwrap_or("tcp");
     println!("{name:<8} {carrier:<7} {count:>7} {median:>6.3} s {longest:>6.3} s {rate:>7.1}");
-    Some(())
+    Some(Headers { all: count, overtaking: overtaking_headers })
 }
 
 /// `TALLY_OLDER=FOLDER` adds a row for the `node` in that folder.
 #[test]
-#[ignore = "a measurement: benches/README.md has its command"]
+#[ignore = "it takes minutes: benches/README.md has its command"]
 fn new_headers_overtake_old_blocks() {
     let _alone = alone();
     let payments: Vec<String> = (0..COINS).map(|coin| payment(coin, OUTPUTS)).collect();
     println!("\nversion  carrier headers   median  longest  Mbit/s");
-    download("this", &measured(), &[], &payments);
-    download("this", &measured(), &["--quic", "prefer"], &payments);
+    for arguments in [&[][..], &["--quic", "prefer"]] {
+        let Some(Headers { all, overtaking }) = download("this", &measured(), arguments, &payments) else { return };
+        // Near the end of the download, there may be nothing left to overtake.
+        assert!(overtaking >= 1 && 10 * overtaking >= 9 * (all - 1), "{overtaking} of {all} with {arguments:?}");
+    }
     if let Some(older) = std::env::var_os("TALLY_OLDER").map(PathBuf::from) {
         download("older", &older, &[], &payments);
     }
