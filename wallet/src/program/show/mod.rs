@@ -56,7 +56,7 @@ pub struct ShowArgs {
     #[arg(hide = true)]
     more_words: Vec<String>,
     /// Print the block or the transaction in hex
-    #[arg(long, alias = "hex", hide = true, conflicts_with = "wait")]
+    #[arg(long, alias = "hex", conflicts_with = "wait")]
     raw: bool,
     #[command(flatten)]
     waiting: WaitArgs,
