@@ -46,7 +46,8 @@ pub enum WalletEvent {
     FundingHeldBack(HeldBack),
     /// This address was given out before, because a restored wallet would not find a new one.
     AddressReused,
-    /// An earlier version has labelled the address that it showed to all payers.
+    /// An earlier version has labelled the address that it showed to all payers. This lasts until the address is paid,
+    /// or the owner labels another one.
     AddressHasLabel,
     /// A wallet that is restored from the recovery phrase would not find this address.
     AddressBeyondGap,

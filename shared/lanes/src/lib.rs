@@ -19,7 +19,7 @@
 //! | `many` | hands messages to lanes until all are hashed |
 //!
 //! Where the processor has instructions for SHA-256 or no AVX2, one message is hashed after the other. Sixteen
-//! lanes with AVX-512 would hash faster still, but processors without those instructions then lower their clock for all
+//! lanes with AVX-512 would hash twice as fast, but processors without those instructions then lower their clock for all
 //! other work too: a node gained less than with eight. Keystreams and square roots do without AVX-512 because most
 //! processors lack it, and each instruction set is one more copy to read and test.
 

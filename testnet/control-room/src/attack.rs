@@ -21,7 +21,8 @@ pub fn attack_runs() -> Error {
     Refusal::plain("refusal.attack-runs").with_hint("hint.wait").with_code(1).into()
 }
 
-/// How long an attack may take to stop before it is killed: longer than its node may take.
+/// How long an attack may take to stop before it is killed: longer than its node may take. The attack of a
+/// terminal is never killed: after this time, the request to stop it is refused.
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long the node of a killed attack may take to end.
