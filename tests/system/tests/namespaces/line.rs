@@ -123,6 +123,8 @@ fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]
     Some(Headers { all: count, overtaking: overtaking_headers })
 }
 
+/// The node must check blocks faster than the line brings them. A debug build on a busy machine does not.
+///
 /// `TALLY_OLDER=FOLDER` adds a row for the `node` in that folder.
 #[test]
 #[ignore = "it takes minutes: benches/README.md has its command"]
