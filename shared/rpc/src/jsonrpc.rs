@@ -112,8 +112,8 @@ impl Request {
         };
 
         let params = match fields.remove("params") {
-            None => Params::default(),
-            Some(Value::Null) if version == Version::One => Params::default(),
+            // Version 2.0 forbids null. But Bitcoin Core accepts it, so its clients send it in calls without arguments.
+            None | Some(Value::Null) => Params::default(),
             Some(Value::Array(values)) => Params::Positional(values),
             Some(Value::Object(named)) => Params::Named(named),
             Some(_) => return refuse(version, id, "its params are neither an array nor an object"),

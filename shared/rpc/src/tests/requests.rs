@@ -72,6 +72,12 @@ fn version_one_of_miners() {
 }
 
 #[test]
+fn null_params_mean_no_arguments() {
+    let request = single(r#"{"method":"uptime","params":null,"id":1,"jsonrpc":"2.0"}"#);
+    assert_eq!(request, Request::new(1, "uptime", Vec::new()));
+}
+
+#[test]
 fn refusals_have_the_style_of_the_request() {
     for (body, code) in [(r#"{"id":1}"#, INVALID_REQUEST), (r#"{"id":1,"method""#, PARSE_ERROR)] {
         let answer = json!(Incoming::parse(body.as_bytes(), 10).expect_err("it is refused"));
@@ -111,7 +117,7 @@ fn shapes_that_version_two_forbids_are_refused() {
         (r#"{"jsonrpc":"2.0","id":{"a":1},"method":"stop"}"#, Value::Null),
         (r#"{"jsonrpc":"2.0","id":[1],"method":"stop"}"#, Value::Null),
         (r#"{"jsonrpc":"2.0","id":true,"method":"stop"}"#, Value::Null),
-        (r#"{"jsonrpc":"2.0","id":7,"method":"stop","params":null}"#, json!(7)),
+        (r#"{"jsonrpc":"2.0","id":7,"method":"stop","params":false}"#, json!(7)),
         (r#"{"jsonrpc":"3.0","id":7,"method":"stop"}"#, json!(7)),
         (r#"{"jsonrpc":2.0,"id":7,"method":"stop"}"#, json!(7)),
     ] {
