@@ -1,7 +1,10 @@
 //! The recipients of `send --from-csv`, from a table as spreadsheets save it. Whatever has two readings is refused.
 
+mod amount_column;
+mod candidates;
 mod cells;
 mod columns;
+mod recipient_column;
 mod table;
 mod titles;
 mod words;
