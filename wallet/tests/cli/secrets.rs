@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 
 use rustix::termios::LocalModes;
-use tally_testing::isolated;
-use tally_testing::unix::Signal;
+use tally_testing::unix::{Signal, send_signal};
+use tally_testing::{isolated, skip};
 
 use super::node::MockNode;
 use super::run::Home;
@@ -84,6 +84,49 @@ fn ctrl_c_ends_the_script_and_restores_echo() {
     assert_eq!(terminal.wait_for_end().signal(), Some(Signal::INT.as_raw()));
     assert!(!home.path("next-step").exists());
     assert!(terminal.modes().contains(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG));
+}
+
+#[test]
+fn a_signal_at_the_question_restores_echo() {
+    for signal in [Signal::TERM, Signal::INT] {
+        let home = Home::new();
+        let mut terminal = start(&home, "create");
+        terminal.answer_secretly("A passphrase", "secret");
+        terminal.type_secretly("Again", b"sec");
+
+        send_signal(terminal.pid(), signal).unwrap();
+        assert_eq!(terminal.wait_for_end().signal(), Some(signal.as_raw()));
+        assert!(terminal.modes().contains(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG));
+    }
+}
+
+#[test]
+fn a_signal_ends_a_question_in_the_background() {
+    if skip::without_tools(&["bash"]) {
+        return;
+    }
+
+    let home = Home::new();
+    let mut script = isolated::command_in("bash", home.directory.path());
+    // With job control, the first `wait` returns when the system stops the job.
+    let lines = r#"set -m; "$0" create & job=$!; wait $job; kill $job; kill -CONT $job; while kill -0 $job; do sleep 0.05; done"#;
+    script.args(["-c", lines, env!("CARGO_BIN_EXE_wallet")]);
+
+    assert!(Terminal::start(&script).wait_for_end().success());
+}
+
+#[test]
+fn a_signal_after_the_question_ends_the_program() {
+    let home = Home::new();
+    fs::write(home.path("passphrase"), "secret").unwrap();
+    home.run(&["create", "--passphrase-file", "passphrase", "--json"]).json();
+
+    let mut terminal = start(&home, "words");
+    terminal.answer_secretly("Passphrase of", "secret");
+    terminal.wait_for("[y/N]");
+
+    send_signal(terminal.pid(), Signal::TERM).unwrap();
+    assert_eq!(terminal.wait_for_end().signal(), Some(Signal::TERM.as_raw()));
 }
 
 #[test]

@@ -92,7 +92,6 @@ impl Terminal {
         tcgetattr(&self.keyboard).unwrap().local_modes
     }
 
-    #[cfg(target_os = "linux")]
     pub fn pid(&self) -> u32 {
         self.child.id()
     }

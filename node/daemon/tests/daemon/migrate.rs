@@ -260,3 +260,32 @@ fn an_interrupted_check_leaves_no_copy() {
     assert!(check("whole", "").wait(DEADLINE).unwrap().success());
     assert_eq!(copies(), 0);
 }
+
+/// In a container, the check is process 1, which its own signal cannot end.
+#[test]
+#[cfg(target_os = "linux")]
+fn process_1_exits_with_the_signals_code() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) || skip::without_tools(&["unshare"]) {
+        return;
+    }
+    let in_container = || {
+        let mut command = tally_testing::isolated::command("unshare");
+        command.args(["--map-root-user", "--pid", "--fork", "--kill-child"]);
+        command
+    };
+    if !in_container().arg("true").output().unwrap().status.success() {
+        return skip::even_in_ci("it needs the right to make namespaces");
+    }
+
+    let place = Place::new(&params());
+    old_directory(&place, Engine::Fjall);
+    let mut command = in_container();
+    command.arg(program().get_program()).arg("check").args(place.location("old"));
+    command.env("TMPDIR", place.directory.path()).env(FAILPOINTS, "migrate.advance=hang");
+    let mut container = tally_testing::node::start(&place, "container", command);
+    wait_for("the check runs", || container.log().contains("lets this thread hang").then_some(()));
+
+    let children = fs::read_to_string(format!("/proc/{0}/task/{0}/children", container.pid())).unwrap();
+    signal(children.trim().parse().unwrap(), End::Ask);
+    assert_eq!(container.wait(DEADLINE).unwrap().code(), Some(143));
+}

@@ -21,6 +21,8 @@ use crate::shell;
 pub use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 pub use std::os::unix::process::CommandExt;
 
+#[cfg(feature = "secrets")]
+mod deferred;
 mod family;
 #[cfg(feature = "secrets")]
 pub(crate) mod keyboard;

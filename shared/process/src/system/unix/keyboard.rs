@@ -9,11 +9,16 @@ use rustix::process::{Signal, kill_current_process_group};
 use rustix::termios::{LocalModes, OptionalActions, SpecialCodeIndex, tcgetattr, tcsetattr};
 use zeroize::Zeroizing;
 
+use super::deferred::DeferredSignals;
+
 const CTRL_C: u8 = 3;
 const CTRL_D: u8 = 4;
 
 /// Reserved at once: a buffer that grows is moved in memory, and leaves copies of the secret behind.
 const MAX_KEYS: usize = 64 << 10;
+
+/// A signal does not end a read, and macOS cannot poll `/dev/tty`. So a read ends after this time without a key.
+const READ_LIMIT_TENTHS_OF_SECOND: u8 = 1;
 
 /// Standard input without the buffer of `Stdin`, which nobody can erase.
 pub fn unbuffered_input() -> io::Result<impl Read> {
@@ -28,13 +33,18 @@ pub(crate) fn read_hidden_keys(question: &str) -> io::Result<Zeroizing<Vec<u8>>>
     // With ISIG, Ctrl-C would end this process before it can switch the echo on again.
     let mut hidden = usual.clone();
     hidden.local_modes -= LocalModes::ECHO | LocalModes::ECHONL | LocalModes::ICANON | LocalModes::ISIG;
-    hidden.special_codes[SpecialCodeIndex::VMIN] = 1;
-    hidden.special_codes[SpecialCodeIndex::VTIME] = 0;
+    hidden.special_codes[SpecialCodeIndex::VMIN] = 0;
+    hidden.special_codes[SpecialCodeIndex::VTIME] = READ_LIMIT_TENTHS_OF_SECOND;
 
+    // The system stops a background job at this call, until it is in the foreground. A signal must still end it there.
+    tcsetattr(&terminal, OptionalActions::Now, &usual)?;
+
+    let signals = DeferredSignals::begin()?;
     tcsetattr(&terminal, OptionalActions::Now, &hidden)?;
-    let keys = terminal.write_all(question.as_bytes()).and_then(|()| read_until_enter(&terminal));
+    let keys = terminal.write_all(question.as_bytes()).and_then(|()| read_until_enter(&terminal, &signals));
     tcsetattr(&terminal, OptionalActions::Now, &usual)?;
     terminal.write_all(b"\n")?;
+    drop(signals);
 
     // A terminal sends this signal to the whole job.
     if keys.as_ref().is_err_and(|error| error.kind() == ErrorKind::Interrupted) {
@@ -43,14 +53,11 @@ pub(crate) fn read_hidden_keys(question: &str) -> io::Result<Zeroizing<Vec<u8>>>
     keys
 }
 
-fn read_until_enter(mut terminal: &File) -> io::Result<Zeroizing<Vec<u8>>> {
+fn read_until_enter(terminal: &File, signals: &DeferredSignals) -> io::Result<Zeroizing<Vec<u8>>> {
     let mut keys = Zeroizing::new(Vec::with_capacity(MAX_KEYS));
     loop {
-        let mut key = [0];
-        terminal.read_exact(&mut key)?;
-
         let is_full = keys.len() == MAX_KEYS;
-        match key[0] {
+        match read_key(terminal, signals)? {
             b'\n' | b'\r' if is_full => return Err(io::Error::other(format!("it has {MAX_KEYS} bytes or more"))),
             b'\n' | b'\r' => return Ok(keys),
             CTRL_C => return Err(ErrorKind::Interrupted.into()),
@@ -60,4 +67,18 @@ fn read_until_enter(mut terminal: &File) -> io::Result<Zeroizing<Vec<u8>>> {
             key => keys.push(key),
         }
     }
+}
+
+fn read_key(mut terminal: &File, signals: &DeferredSignals) -> io::Result<u8> {
+    let mut key = [0];
+    while signals.arrived().is_none() {
+        match terminal.read(&mut key) {
+            // A terminal that was closed sends nothing either, but then this fails.
+            Ok(0) => _ = tcgetattr(terminal)?,
+            Ok(_) => return Ok(key[0]),
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Err(io::Error::other("a signal has ended the question"))
 }

@@ -3,6 +3,8 @@
 
 use std::future::poll_fn;
 use std::process::{self, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::task::Poll;
 use std::{fs, io};
 
@@ -12,7 +14,14 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::system::StopSignal;
 
-const ALL: [StopSignal; 3] = [StopSignal::Interrupt, StopSignal::Terminate, StopSignal::Hangup];
+pub(super) const ALL: [StopSignal; 3] = [StopSignal::Interrupt, StopSignal::Terminate, StopSignal::Hangup];
+
+/// Set once the program handles the signals itself.
+pub(super) static IS_CAUGHT: AtomicBool = AtomicBool::new(false);
+
+/// A handler cannot be removed. So those of `deferred.rs` end the process while
+/// this is set, as the system would without them.
+pub(super) static ENDS_AT_ONCE: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 /// The signals that ask this process to stop.
 #[derive(Debug)]
@@ -35,6 +44,9 @@ impl StopSignals {
         for stop in ALL.into_iter().filter(|stop| is_wanted(*stop)) {
             signals.push((signal(SignalKind::from_raw(number_of(stop)))?, stop));
         }
+
+        IS_CAUGHT.store(true, Ordering::SeqCst);
+        ENDS_AT_ONCE.store(false, Ordering::SeqCst);
         Ok(StopSignals { signals })
     }
 
@@ -48,7 +60,7 @@ impl StopSignals {
     }
 }
 
-fn number_of(stop: StopSignal) -> i32 {
+pub(super) fn number_of(stop: StopSignal) -> i32 {
     match stop {
         StopSignal::Interrupt => SystemSignal::INT,
         StopSignal::Terminate => SystemSignal::TERM,
@@ -59,9 +71,20 @@ fn number_of(stop: StopSignal) -> i32 {
 
 /// Ends this process as if it had not caught the signal.
 pub(crate) fn end_by(stop: StopSignal) -> ! {
-    let _ = emulate_default_handler(number_of(stop));
-    // If that fails, this is the code that a shell shows for the signal.
-    process::exit(128 + number_of(stop))
+    if signals_can_end_process() {
+        let _ = emulate_default_handler(number_of(stop));
+    }
+    process::exit(exit_code_for(stop))
+}
+
+/// The system drops a signal to process 1, as in a container, unless it has a handler. signal-hook would then abort.
+pub(super) fn signals_can_end_process() -> bool {
+    process::id() != 1
+}
+
+/// The code that a shell shows for the signal.
+pub(super) fn exit_code_for(stop: StopSignal) -> i32 {
+    128 + number_of(stop)
 }
 
 /// Handles the signal that the system sends when a file grows beyond `ulimit -f`. Unhandled, it would end the process;
@@ -72,7 +95,7 @@ pub fn survive_file_limit() {
 }
 
 /// Catching a signal changes the answer.
-fn is_ignored(stop: StopSignal) -> bool {
+pub(super) fn is_ignored(stop: StopSignal) -> bool {
     let number = number_of(stop);
     match fs::read_to_string("/proc/self/status") {
         Ok(status) => is_ignored_in(&status, number),
