@@ -65,6 +65,9 @@ pub struct Outline {
     /// How many addresses were paid or given out, up to the last one.
     pub receive_addresses: u32,
     pub change_addresses: u32,
+    /// The index of the address that `wallet address` has last shown.
+    #[serde(default)]
+    current_address: u32,
     policy_keys: u32,
     /// Their names.
     policies: Vec<String>,
@@ -268,10 +271,10 @@ impl<'a> Wallet<'a> {
     /// Tells a new wallet what the old one knows and the words do not say. Nothing of this depends on the chain.
     fn learn_from(&self, old: &Wallet<'_>) -> Result<(), Error> {
         let outline = old.outline()?;
+        self.advance_current_address(outline.current_address)?;
         // A wallet looks for payments to the addresses that it has given out, and to a few more.
-        for _ in 0..outline.receive_addresses {
-            self.ask::<Value>(&["address", "--new", "--json"])?;
-        }
+        self.give_out_addresses(outline.receive_addresses)?;
+
         for _ in 0..outline.policy_keys {
             self.ask::<Value>(&["policy", "key", "--json"])?;
         }
@@ -287,6 +290,29 @@ impl<'a> Wallet<'a> {
             String::from_utf8_lossy(&labels).lines().filter(is_of_address).map(|label| format!("{label}\n")).collect();
         if !labels.is_empty() {
             self.run(&["labels", "import", "-"], &labels)?;
+        }
+        Ok(())
+    }
+
+    /// Makes `wallet address` of a new wallet show the address with this index.
+    fn advance_current_address(&self, index: u32) -> Result<(), Error> {
+        if index == 0 {
+            return Ok(());
+        }
+        self.give_out_addresses(index)?;
+
+        // Once the current address has a label, the first that was never given out takes its place.
+        let first = self.address()?.to_string();
+        self.run(&["label", &first, "reset"], "")?;
+        self.address()?;
+        self.run(&["label", &first, "--remove"], "")?;
+        Ok(())
+    }
+
+    /// Gives out further addresses until there are `count`.
+    fn give_out_addresses(&self, count: u32) -> Result<(), Error> {
+        for _ in self.outline()?.receive_addresses..count {
+            self.run(&["address", "--new"], "")?;
         }
         Ok(())
     }

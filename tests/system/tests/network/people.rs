@@ -110,6 +110,28 @@ fn a_reset_keeps_addresses_policies_and_labels() {
 }
 
 #[test]
+fn a_reset_keeps_the_current_address() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let address = |net: &Net, options: &[&str]| net.wallet("bob", &[&["address"], options].concat())["address"].clone();
+    let mut net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0"]);
+
+    // The current address lies between others that were given out.
+    net.wallet("bob", &["label", address(&net, &[]).as_str().expect("an address"), "rent"]);
+    address(&net, &["--new"]);
+    let current = address(&net, &[]);
+    address(&net, &["--new"]);
+    let all = net.wallet("bob", &["addresses"]);
+
+    for _ in 0..2 {
+        answer(&net.layout, &["reset"]);
+        drop(net);
+        net = Net::up(dir.path(), &[]);
+        assert_eq!(address(&net, &[]), current);
+        assert_eq!(net.wallet("bob", &["addresses"]), all);
+    }
+}
+
+#[test]
 fn people_can_be_added_at_once() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Net::up(dir.path(), &["--nodes", "1", "--hashrate", "0"]);

@@ -18,6 +18,7 @@ pub(crate) fn run(context: &Context) -> Result<Printed> {
     Ok(Printed::plain(to_json(&json!({
         "xpub": wallet.account.key().to_string(),
         "receive_addresses": state.rows.receive.next_new(),
+        "current_address": wallet.file.current_address().unwrap_or(state.rows.receive.next_unused()),
         "change_addresses": state.rows.change.next_new(),
         "policy_keys": state.policy_keys,
         "policies": policies,
