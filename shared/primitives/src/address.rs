@@ -3,9 +3,7 @@
 use core::fmt;
 use core::str::FromStr;
 
-use bech32::primitives::decode::{
-    CharError, CheckedHrpstring, CheckedHrpstringError, ChecksumError, UncheckedHrpstringError,
-};
+use bech32::primitives::decode::{CharError, CheckedHrpstring, CheckedHrpstringError, UncheckedHrpstringError};
 use bech32::primitives::iter::{ByteIterExt, Fe32IterExt};
 use bech32::{Bech32m, Fe32, Hrp};
 
@@ -19,6 +17,11 @@ const VERSION: Fe32 = Fe32::Q;
 
 /// The prefix in errors about addresses of any network.
 const USUAL_PREFIX: &str = "tally";
+
+/// What follows the prefix and its `1`: the version, 52 characters for the lock hash, and 6 for the checksum.
+const DATA_CHARACTERS: usize = 59;
+
+const MAX_PREFIX_BYTES: usize = 16;
 
 /// The human-readable part of a network's addresses, such as `dtally`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -41,7 +44,7 @@ impl FromStr for AddressPrefix {
     /// Lower-case letters and digits, 1 to 16.
     fn from_str(text: &str) -> Result<AddressPrefix, AddressError> {
         let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-        if text.is_empty() || text.len() > 16 || !text.bytes().all(allowed) {
+        if text.is_empty() || text.len() > MAX_PREFIX_BYTES || !text.bytes().all(allowed) {
             return Err(AddressError::BadPrefix { prefix: text.to_owned() });
         }
         Ok(AddressPrefix(text.to_owned()))
@@ -137,7 +140,10 @@ pub(crate) fn is_bitcoin_address(text: &str) -> bool {
 /// An error quotes the text as it came.
 pub(crate) fn read_pasted(text: &str, usual: &str) -> Result<Address, AddressError> {
     let text = text.trim();
-    read(text, usual).or_else(|error| read(&joined(text), usual).map_err(|_| error))
+    read(&joined(text), usual).map_err(|error| match error {
+        AddressError::Malformed { reason, .. } => AddressError::Malformed { text: text.to_owned(), reason },
+        error => error,
+    })
 }
 
 /// Reads an address of any network. `usual` is the prefix that an error shows as an example.
@@ -157,26 +163,45 @@ fn read(text: &str, usual: &str) -> Result<Address, AddressError> {
     Ok(Address { prefix, lock: LockHash::from_bytes(lock) })
 }
 
-/// The error in plain words. For text that is not bech32 at all, the innermost cause says most.
+/// The error in plain words. The decoder takes any text with a `1` for an address, so its reason counts only if the
+/// text begins like one.
 fn reason_of(text: &str, usual: &str, error: &CheckedHrpstringError) -> String {
+    if is_bitcoin_address(text) {
+        return "it is a Bitcoin address".to_owned();
+    }
+    let Some(length) = characters_after_prefix(text, usual) else {
+        return format!("addresses begin like {usual}1q…");
+    };
+
     match error {
-        _ if is_bitcoin_address(text) => "it is a Bitcoin address".to_owned(),
-        CheckedHrpstringError::Checksum(ChecksumError::InvalidResidue(_)) => {
-            "its checksum does not match, so a character is wrong or missing".to_owned()
-        }
-        CheckedHrpstringError::Checksum(ChecksumError::InvalidLength) => "it is too short".to_owned(),
-        // Letters and a 1 come first.
-        _ if text.rfind('1').is_none_or(|separator| separator == 0) => format!("addresses begin like {usual}1q…"),
         CheckedHrpstringError::Parse(UncheckedHrpstringError::Char(CharError::InvalidChar(sign))) => {
             format!("{sign:?} cannot be in an address")
         }
-        CheckedHrpstringError::Parse(UncheckedHrpstringError::Hrp(_)) => format!("addresses begin like {usual}1q…"),
-        other => innermost(other),
+        _ if length < DATA_CHARACTERS => {
+            format!("it is too short: {length} of {DATA_CHARACTERS} characters follow the prefix")
+        }
+        _ if length > DATA_CHARACTERS => {
+            format!("it is too long: {length} characters follow the prefix, instead of {DATA_CHARACTERS}")
+        }
+        CheckedHrpstringError::Parse(UncheckedHrpstringError::Char(CharError::MixedCase)) => {
+            "it has both small and capital letters".to_owned()
+        }
+        // It has a wrong checksum, or a second `1`.
+        _ => "a character is wrong, so its checksum does not match".to_owned(),
     }
 }
 
-fn innermost(error: &dyn core::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), innermost)
+/// `None` unless the text begins like an address: with a known prefix, or with any prefix and then enough characters.
+fn characters_after_prefix(text: &str, usual: &str) -> Option<usize> {
+    let lower = text.to_ascii_lowercase();
+    if let Some(data) = lower.strip_prefix(usual).and_then(|rest| rest.strip_prefix('1')) {
+        return Some(data.chars().count());
+    }
+
+    let (prefix, data) = lower.split_once('1')?;
+    let is_long = data.starts_with('q') && data.len() > DATA_CHARACTERS / 2;
+    let is_likely = prefix.parse::<AddressPrefix>().is_ok() && (prefix.ends_with(USUAL_PREFIX) || is_long);
+    is_likely.then(|| data.chars().count())
 }
 
 serde_as_text!(AddressPrefix);

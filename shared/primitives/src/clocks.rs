@@ -104,14 +104,14 @@ impl Clocks {
 
     /// A remark to print after a block's time, if that is far from the machine's clock.
     pub fn note_on_block_time(&self) -> Option<String> {
-        let reason = if self.behind_seconds >= NOTED_SECONDS {
-            format!("leaves out {} of pauses", duration(self.behind_seconds.into()))
-        } else if self.ahead_seconds >= NOTED_SECONDS {
-            format!("was moved {} forward", duration(self.ahead_seconds.into()))
-        } else {
+        let difference = self.ahead_seconds.abs_diff(self.behind_seconds);
+        if difference < NOTED_SECONDS {
             return None;
-        };
-        Some(format!("by the testnet's clock, which {reason}"))
+        }
+
+        // The clocks do not show why blocks were late: a pause, too little hash rate, or bad luck.
+        let direction = if self.ahead_seconds > self.behind_seconds { "ahead of" } else { "behind" };
+        Some(format!("by the testnet's clock, which is {} {direction} the machine's", duration(difference.into())))
     }
 
     /// A node's date on the machine's clock. It is too early if the date was moved ahead since then.

@@ -6,7 +6,7 @@ use core::str::FromStr;
 use crate::address::{Address, AddressError};
 use crate::params::Params;
 use crate::text::is_invisible;
-use crate::units::Amount;
+use crate::units::{Amount, AmountParseError};
 
 const SCHEME: &str = "tallystick:";
 
@@ -22,14 +22,21 @@ pub struct PaymentRequest {
 pub enum UriError {
     #[error(transparent)]
     Address(#[from] AddressError),
-    #[error("'{text}' in the link is not an amount{}", comma_note(text))]
+    #[error("'{text}' in the link is not an amount{}", amount_note(text))]
     Amount { text: String },
+    #[error("the link has more than one amount")]
+    SeveralAmounts,
     #[error("the link asks for '{name}', which this wallet does not know")]
     Unknown { name: String },
 }
 
-fn comma_note(text: &str) -> &'static str {
-    if text.contains(',') { ": it has a comma where a point belongs" } else { "" }
+fn amount_note(text: &str) -> &'static str {
+    match text.parse::<Amount>() {
+        Err(AmountParseError::TooPrecise { .. }) => ": it has more than 8 decimals",
+        Err(AmountParseError::TooLarge { .. }) => ": it is too large",
+        Err(AmountParseError::Comma { .. }) => ": it has a comma, but a link allows only digits and one point",
+        _ => ": a link allows only digits and one point",
+    }
 }
 
 impl PaymentRequest {
@@ -82,10 +89,11 @@ fn read(text: &str, address_of: impl Fn(&str) -> Result<Address, AddressError>) 
     for part in query.split('&').filter(|part| !part.is_empty()) {
         let (name, value) = part.split_once('=').unwrap_or((part, ""));
         match name.trim().to_ascii_lowercase().as_str() {
+            "amount" if amount.is_some() => return Err(UriError::SeveralAmounts),
             // A space within an amount may separate it from another number, so it is refused.
             "amount" => {
                 let wrong = || UriError::Amount { text: value.to_owned() };
-                if amount.is_some() || !value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
+                if !value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
                     return Err(wrong());
                 }
                 amount = Some(value.parse().map_err(|_| wrong())?);

@@ -75,12 +75,15 @@ impl fmt::Display for Amount {
 #[allow(missing_docs, reason = "each message names its fields")]
 pub enum AmountParseError {
     /// Something other than digits and one point.
-    #[error("'{text}' is not an amount: write TALLY as 12.5, or notches as 1250000000notch")]
+    #[error("'{text}' is not an amount: {}", why_not_a_number(text))]
     NotANumber { text: String },
     /// A comma: before the decimals, as many languages have it, or between thousands.
-    #[error("'{text}' is not an amount: it has a comma; write a point before the decimals, as in 12.5")]
+    #[error(
+        "'{text}' is not an amount: it has a comma; write a point before the decimals, and nothing between thousands, as in 1200.5"
+    )]
     Comma { text: String },
-    #[error("'{text}' has more than {DECIMALS} decimals: a notch is the smallest unit")]
+    /// A fraction of a notch. Zeros at the end do not count.
+    #[error("'{text}' has more than {DECIMALS} decimals: round it, because a notch is the smallest unit")]
     TooPrecise { text: String },
     /// More notches than 64 bits hold.
     #[error("'{text}' is too large an amount")]
@@ -97,23 +100,29 @@ impl FromStr for Amount {
         let too_large = || AmountParseError::TooLarge { text: text.to_owned() };
         let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
         let (number, unit) = split_unit(text);
+        if !is_tally(unit) && !is_notches(unit) {
+            return Err(not_a_number());
+        }
         if number.contains(',') && digits(&number.replace([',', '.'], "")) {
             return Err(AmountParseError::Comma { text: text.to_owned() });
         }
-        if ["notch", "notches"].iter().any(|notches| unit.eq_ignore_ascii_case(notches)) {
+
+        if is_notches(unit) {
             if number.is_empty() || !digits(number) {
                 return Err(not_a_number());
             }
             return number.parse().map(Amount).map_err(|_| too_large());
         }
+
         let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
-        let is_known = unit.is_empty() || unit.eq_ignore_ascii_case("tally");
-        if !is_known || (whole.is_empty() && decimals.is_empty()) || !digits(whole) || !digits(decimals) {
+        if (whole.is_empty() && decimals.is_empty()) || !digits(whole) || !digits(decimals) {
             return Err(not_a_number());
         }
+        let decimals = decimals.trim_end_matches('0');
         if decimals.len() > DECIMALS {
             return Err(AmountParseError::TooPrecise { text: text.to_owned() });
         }
+
         let whole: u64 = format!("0{whole}").parse().map_err(|_| too_large())?;
         let fraction: u64 = format!("{decimals:0<DECIMALS$}").parse().map_err(|_| not_a_number())?;
         Amount::from_tally(whole).and_then(|whole| whole.checked_add(Amount(fraction))).ok_or_else(too_large)
@@ -125,6 +134,40 @@ fn split_unit(text: &str) -> (&str, &str) {
     let text = text.trim();
     let (number, unit) = text.split_at(text.find(|sign: char| sign.is_ascii_alphabetic()).unwrap_or(text.len()));
     (number.trim_end(), unit)
+}
+
+fn is_tally(unit: &str) -> bool {
+    unit.is_empty() || unit.eq_ignore_ascii_case("tally")
+}
+
+fn is_notches(unit: &str) -> bool {
+    unit.eq_ignore_ascii_case("notch") || unit.eq_ignore_ascii_case("notches")
+}
+
+/// Names the cause if the text shows it. Otherwise it only says how amounts are written.
+fn why_not_a_number(text: &str) -> &'static str {
+    let (number, rest) = split_unit(text);
+    let exponent = rest.strip_prefix(['e', 'E']).map(|exponent| exponent.trim_start_matches(['+', '-']));
+    let has_exponent = exponent.is_some_and(|exponent| exponent.starts_with(|sign: char| sign.is_ascii_digit()));
+    let has_other_unit = !is_tally(rest) && !is_notches(rest) && rest.chars().all(char::is_alphabetic);
+
+    if number.strip_prefix(['-', '−']).is_some_and(is_decimal) {
+        "it has a minus sign"
+    } else if is_decimal(number) && has_exponent {
+        "it has an exponent, and may have been rounded; write all its digits, as in 0.00005"
+    } else if is_decimal(number) && is_notches(rest) {
+        "notches are whole numbers, and have no point"
+    } else if is_decimal(number) && has_other_unit {
+        "its unit is neither TALLY nor notch"
+    } else {
+        "write TALLY as 12.5, or notches as 1250000000notch"
+    }
+}
+
+/// Digits, with any points and commas.
+fn is_decimal(number: &str) -> bool {
+    let digits = number.replace([',', '.'], "");
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// The number of blocks between a block and the genesis block, which has height 0.

@@ -139,7 +139,9 @@ pub(super) fn parse_rate(text: &str) -> Result<FeeRate, RateParseError> {
     let number = text.trim().trim_end_matches("notch/byte").trim_end();
     let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
     let are_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if (whole.is_empty() && decimals.is_empty()) || !are_digits(whole) || !are_digits(decimals) || decimals.len() > 3 {
+    let has_digits = !whole.is_empty() || !decimals.is_empty();
+    let decimals = decimals.trim_end_matches('0');
+    if !has_digits || !are_digits(whole) || !are_digits(decimals) || decimals.len() > 3 {
         return Err(error());
     }
 

@@ -47,3 +47,14 @@ fn a_block_with_the_wall_clock_needs_no_correction() {
     assert_eq!(clocks.block_age(BlockTime(START + 180)).to_string(), "3 min ahead");
     assert_eq!(clocks.block_age(BlockTime(START + 180)).short(), "0 s");
 }
+
+#[test]
+fn the_note_gives_the_difference_of_the_clocks() {
+    let note = |ahead_seconds, behind_seconds| {
+        Clocks { ahead_seconds, behind_seconds, ..Clocks::at(MachineTime(START)) }.note_on_block_time()
+    };
+
+    assert_eq!(note(0, 600).unwrap(), "by the testnet's clock, which is 10 min behind the machine's");
+    assert_eq!(note(900, 300).unwrap(), "by the testnet's clock, which is 10 min ahead of the machine's");
+    assert_eq!(note(600, 600), None);
+}

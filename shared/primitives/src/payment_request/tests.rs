@@ -25,11 +25,13 @@ fn unknown_parameters_are_ignored_unless_required() {
     let read = |query: &str| format!("TALLYSTICK:{}?{query}", address()).parse::<PaymentRequest>();
     assert_eq!(read("label=Zo%C3%AB&amount=1.5&message=x").unwrap().amount, Some(Amount::from_notches(150_000_000)));
     assert_eq!(read("req-lightning=1"), Err(UriError::Unknown { name: "req-lightning".to_owned() }));
-    for amount in ["", "1 2", "1\n2", "1,5", "-1", "5notch", "1&amount=2", "1e3"] {
+    for amount in ["", "1 2", "1\n2", "1,5", "-1", "5notch", "1e3"] {
         assert!(matches!(read(&format!("amount={amount}")), Err(UriError::Amount { .. })), "{amount}");
     }
-    let comma = read("amount=1,5").unwrap_err().to_string();
-    assert!(comma.ends_with("it has a comma where a point belongs"), "{comma}");
+    for (amount, reason) in [("1,5", "it has a comma"), ("0.123456789", "more than 8 decimals")] {
+        let error = read(&format!("amount={amount}")).unwrap_err().to_string();
+        assert!(error.contains(reason), "{error}");
+    }
     assert!(matches!("tallystick:nobody".parse::<PaymentRequest>(), Err(UriError::Address(_))));
 }
 
@@ -40,7 +42,7 @@ fn keys_of_links_are_read_in_any_case() {
     for (amount, notches) in [("AMOUNT=2", 200_000_000), ("Amount=.5", 50_000_000), ("amount=50.", 5_000_000_000)] {
         assert_eq!(read(amount).unwrap().amount, Some(Amount::from_notches(notches)), "{amount}");
     }
-    assert!(matches!(read("amount=1&AMOUNT=1"), Err(UriError::Amount { .. })));
+    assert_eq!(read("amount=1&AMOUNT=1"), Err(UriError::SeveralAmounts));
 }
 
 #[test]

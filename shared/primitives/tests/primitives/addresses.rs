@@ -73,6 +73,25 @@ fn bad_addresses_are_refused_with_a_reason() {
 }
 
 #[test]
+fn a_damaged_address_gets_its_own_reason() {
+    let mistyped = KNOWN.replace("qqqqs", "qqqqz");
+    for (text, reason) in [
+        (KNOWN[..KNOWN.len() - 1].to_owned(), "it is too short: 58 of 59"),
+        (format!("{KNOWN}q"), "it is too long: 60"),
+        (KNOWN.repeat(3), "it is too long"),
+        (KNOWN.replace("qqqqs", "qqQqs"), "both small and capital letters"),
+        (KNOWN.replace("qqqqs", "qqqqb"), "'b' cannot be in an address"),
+        (KNOWN.replace("xlr", "x1r"), "a character is wrong"),
+        // A mail program has wrapped it, which alone does no harm.
+        (format!("{}\n{}", &mistyped[..30], &mistyped[30..]), "a character is wrong"),
+        (mistyped, "a character is wrong"),
+    ] {
+        let error = Address::parse_pasted(&text).expect_err(&text).to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
 fn another_version_or_length_is_named() {
     // BIP 350's example of version 1.
     let taproot = "bc1p0xlxvlhemja6c4dqv22uapctqupfhlxm9h8z3k2e72q4k9hcz7vqzk5jj0";
@@ -127,7 +146,7 @@ fn a_bitcoin_address_is_named_as_such() {
 #[test]
 fn an_error_shows_how_this_networks_addresses_begin() {
     let long = format!("{}1qq", "a".repeat(90));
-    for text in ["alice", "no\n1qq", &long] {
+    for text in ["alice", "student12", "student1234567", "bob 1.5", &"1b".repeat(32), "no\n1qq", &long] {
         let error = Address::parse_for(text, &Params::devnet()).expect_err("no address");
         assert_eq!(error.to_string(), format!("'{text}' is not an address: addresses begin like dtally1q…"));
     }

@@ -47,7 +47,7 @@ proptest! {
 
 #[test]
 fn text_is_read_as_tally_or_notches() {
-    let cases: [(&str, u64); 22] = [
+    let cases: [(&str, u64); 23] = [
         ("0", 0),
         ("1", 100_000_000),
         ("12.5", 1_250_000_000),
@@ -62,6 +62,7 @@ fn text_is_read_as_tally_or_notches() {
         ("18446744073709551615notch", u64::MAX),
         // As programs print amounts, and as people type and paste them.
         ("12.50000000 TALLY", 1_250_000_000),
+        ("12.5000000000", 1_250_000_000),
         ("12.5tally", 1_250_000_000),
         ("12.5\u{a0}TALLY", 1_250_000_000),
         (".5", 50_000_000),
@@ -91,13 +92,30 @@ fn other_text_is_refused_with_the_reason() {
         let expected = AmountParseError::Comma { text: text.to_owned() };
         assert_eq!(text.parse::<Amount>(), Err(expected), "'{text}'");
     }
-    for text in ["0.000000001", "1.123456789", "0.0000000000"] {
+    for text in ["0.000000001", "1.123456789", "0.0000000010"] {
         let expected = AmountParseError::TooPrecise { text: text.to_owned() };
         assert_eq!(text.parse::<Amount>(), Err(expected), "'{text}'");
     }
     for text in ["184467440737.09551616", "184467440738", "99999999999999999999999", "18446744073709551616notch"] {
         let expected = AmountParseError::TooLarge { text: text.to_owned() };
         assert_eq!(text.parse::<Amount>(), Err(expected), "'{text}'");
+    }
+}
+
+#[test]
+fn a_refusal_names_only_what_the_text_shows() {
+    for (text, reason) in [
+        ("5e-05", "it has an exponent"),
+        ("1,25E+01 TALLY", "it has an exponent"),
+        ("-3", "it has a minus sign"),
+        ("1.5notch", "notches are whole numbers"),
+        ("12,5 EUR", "its unit is neither TALLY nor notch"),
+        ("1,200.50", "nothing between thousands"),
+        ("33.3333333333333", "round it"),
+        ("0x10", "is not an amount: write TALLY as 12.5"),
+    ] {
+        let error = text.parse::<Amount>().expect_err(text).to_string();
+        assert!(error.contains(reason), "{error}");
     }
 }
 

@@ -37,7 +37,7 @@ fn play(blocks: u32) {
     // The new block leaves out the night, and nobody is told that it is hours old.
     assert!(net.client(0).clock_behind().expect("an answer") > NIGHT_SECONDS - 60);
     let shown = tally(&format!("show {}", blocks + 1));
-    assert!(shown.contains("h of pauses") && !shown.contains("h ago"), "{shown}");
+    assert!(shown.contains("h behind the machine's") && !shown.contains("h ago"), "{shown}");
 
     tally(&format!("testnet limit node-1 {HASHRATE}"));
     let attack = net.control(&["attack", "--share", "0.95", "--confirmations", "1"]);
