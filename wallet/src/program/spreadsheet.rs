@@ -1,6 +1,7 @@
 //! The recipients of `send --from-csv`, from a table as spreadsheets save it. Whatever has two readings is refused.
 
 mod amount_column;
+mod amounts;
 mod candidates;
 mod cells;
 mod columns;
@@ -11,7 +12,8 @@ mod words;
 
 use std::path::Path;
 
-use tally_primitives::names::Names;
+use tally_primitives::names::{Name, Names};
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::payment_request::PaymentRequest;
 use tally_primitives::transaction::DUST_LIMIT as DUST;
@@ -21,7 +23,8 @@ use super::recipients::Payee;
 use super::{Notices, ProgramError, Result, formats};
 use crate::ledger::LabelError;
 use crate::payments::plan::{PaymentError, SendAmount, most_recipients};
-use cells::{is_other_unit, is_whole_number, looks_like_number, read_amount};
+use amounts::{Notation, read_amount};
+use cells::{is_known_name, is_other_unit, is_whole_number, looks_like_address, looks_like_number};
 use columns::Columns;
 use table::TableRow;
 use titles::{Sheet, has_recipient};
@@ -37,27 +40,35 @@ const NAME_COLUMNS: &str = "name the columns in a first line, such as address,am
 const MAX_NAMED: usize = 10;
 
 /// Checks the whole table. An error explains the first wrong line, and gives the numbers of the others.
-pub fn read(path: &Path, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>> {
+pub fn read(path: &Path, params: &Params, owners: &Owners, notices: &Notices) -> Result<Vec<Payee>> {
     let text = formats::read_text_file(path, MAX_TABLE_BYTES)?;
-    parse(&text, params, names, notices)
+    parse(&text, params, owners, notices)
         .map_err(|problem| ProgramError::Usage { problem: format!("{}: {problem}", shell::word(path)) })
 }
 
-fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Result<Vec<Payee>, String> {
+fn parse(text: &str, params: &Params, owners: &Owners, notices: &Notices) -> Result<Vec<Payee>, String> {
+    let names = owners.names();
     let sheet = Sheet::read(text, names, most_recipients())?;
-    let named = |row: &TableRow| Columns::named(row, &sheet.rows, names, notices).map_err(|problem| row.error(problem));
+    if sheet.rows.is_empty() {
+        return Err("it has no recipients: each line needs an address and an amount".to_owned());
+    }
+
+    let named =
+        |row: &TableRow| Columns::named(row, &sheet.rows, owners, notices).map_err(|problem| row.error(problem));
     let columns = sheet.heading.as_ref().map_or(Ok(Columns::USUAL), named)?;
     let amounts = Vec::from_iter(sheet.rows.iter().map(|row| columns.amount.map_or("", |index| row.cell(index))));
     sheet.skip_titles(columns.is_in_notches || amounts.iter().all(|amount| has_word(amount, &[NOTCH])), notices)?;
 
     // Programs that write decimal commas separate cells by semicolons or tabs.
     let has_commas = sheet.separator != ',' || amounts.iter().any(|amount| amount.contains(','));
+    let notation = Notation { is_in_notches: columns.is_in_notches, has_commas };
     let payee = |row: &TableRow, amount: &str, earlier: &[Payee]| {
         check_layout(row, &sheet)?;
         let request = read_recipient(row.cell(columns.address), params, names)?;
+        columns.check_names(row, &request.address, owners, notices)?;
         let amount = match amount {
             "" => SendAmount::Exactly(request.amount.ok_or("there is no amount")?),
-            text => read_amount(text, columns.is_in_notches, has_commas)?,
+            text => read_amount(text, notation)?,
         };
         let label = columns.label.map(|index| row.cell(index)).filter(|text| !text.is_empty());
         let label = label.map(str::parse).transpose().map_err(|error: LabelError| error.to_string())?;
@@ -87,7 +98,6 @@ fn parse(text: &str, params: &Params, names: &Names, notices: &Notices) -> Resul
     let most = most_recipients();
     match first_error {
         Some(error) => Err(error + &also_wrong(&wrong_lines)),
-        None if payees.is_empty() => Err("it has no recipients: each line needs an address and an amount".to_owned()),
         None if payees.len() > most => Err(format!("over {most} payments do not fit into one transaction: split it")),
         None => Ok(payees),
     }
@@ -119,7 +129,20 @@ fn read_recipient(cell: &str, params: &Params, names: &Names) -> Result<PaymentR
         Ok([one, other, ..]) => return Err(format!("{cell} is the name of both {one} and {other}")),
         _ => cell.to_owned(),
     };
-    PaymentRequest::parse_for(&recipient, params).map_err(|error| error.to_string())
+
+    PaymentRequest::parse_for(&recipient, params).map_err(|error| match cell {
+        "" => "there is no recipient: add one, or remove the row if it is a total".to_owned(),
+        _ if has_two_parts(cell, names) => format!("'{cell}' is one cell: put a comma, semicolon or tab between cells"),
+        _ if cell.parse::<Name>().is_ok() => format!("{error}; no address has this name either"),
+        _ => error.to_string(),
+    })
+}
+
+/// Whether a cell has a recipient, a space, and then an amount.
+fn has_two_parts(cell: &str, names: &Names) -> bool {
+    let mut words = cell.split_whitespace();
+    let begins_with_recipient = words.next().is_some_and(|word| is_known_name(word, names) || looks_like_address(word));
+    begins_with_recipient && words.next().is_some_and(looks_like_number)
 }
 
 fn also_wrong(lines: &[String]) -> String {

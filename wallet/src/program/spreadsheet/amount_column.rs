@@ -4,8 +4,8 @@ use tally_primitives::payment_request::PaymentRequest;
 
 use super::candidates::{Column, Fit, decide};
 use super::cells::{has_any_unit, looks_like_number};
-use super::words::{AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, PAYER, QUANTITY, TOTAL};
-use super::words::{count_others, has_date, has_word, names_currency, words};
+use super::words::{AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, ORIGIN, PAYER, QUANTITY};
+use super::words::{RECIPIENT, TOTAL, count_others, has_date, has_word, names_currency, words};
 use crate::program::Notices;
 
 pub fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> Result<Option<usize>, String> {
@@ -14,7 +14,7 @@ pub fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) 
     let is_candidate = |column: &&Column| match fit_as_amount(column) {
         Fit::RuledOut => false,
         _ if has_links && names_other_quantity(column.heading) => false,
-        Fit::Unknown if !has_links && column.has(has_any_unit) => true,
+        Fit::Unknown if !has_links && has_numbers(column) => true,
         _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT]) || is_payable(column.heading),
     };
     let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
@@ -42,11 +42,34 @@ pub fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) 
     Ok(Some(column.index))
 }
 
+/// The wallet cannot know what the other numbers mean: in `total,paid,outstanding`, the owner may want the last.
+pub fn note_unpaid_numbers(paid: Option<&Column>, others: &[Column], notices: &Notices) {
+    let unpaid = Vec::from_iter(others.iter().filter(|column| has_numbers(column)).map(describe));
+    if unpaid.is_empty() {
+        return;
+    }
+
+    let paid = paid.map_or_else(|| "the links".to_owned(), describe);
+    notices.note(format_args!("the wallet pays the amounts in {paid}, not the numbers in {}", unpaid.join(" or ")));
+}
+
+fn describe(column: &Column) -> String {
+    match column.heading {
+        "" => format!("column {}", column.index + 1),
+        heading => format!("'{heading:.80}'"),
+    }
+}
+
+/// A postal address may begin with a number too.
+fn has_numbers(column: &Column) -> bool {
+    column.has(looks_like_number) || (column.has(has_any_unit) && !has_word(column.heading, &[RECIPIENT]))
+}
+
 fn fit_as_amount(&Column { heading, .. }: &Column) -> Fit {
     let has_only = |lists: &[&str]| has_word(heading, lists) && count_others(heading, lists) == 0;
     let names_amount = has_word(heading, &[AMOUNT]) && !has_word(heading, &["date"]);
 
-    if !names_amount && (has_word(heading, &["id no nr date"]) || has_only(&[IDENTIFIER, NOTE, NAME, PAYER])) {
+    if !names_amount && (has_word(heading, &["id no nr date"]) || has_only(&[IDENTIFIER, NOTE, NAME, PAYER, ORIGIN])) {
         Fit::RuledOut
     } else if names_other_quantity(heading) && has_only(&[AMOUNT, "all in en", QUANTITY, CURRENCY]) {
         // It is never paid, but stays a candidate: beside `hours`, a `wage` may be that for one hour.

@@ -1,10 +1,9 @@
-//! What a cell looks like, also if it is mistyped, and the amount in it.
+//! What a cell looks like, also if it is mistyped.
 
 use tally_primitives::names::Names;
 use tally_primitives::payment_request::PaymentRequest;
 
 use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};
-use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
 
 /// A shorter word is not an address, even a mistyped one.
@@ -26,7 +25,7 @@ pub fn looks_like_number(cell: &str) -> bool {
     let groups = Vec::from_iter(number.split('.').map(str::len));
     let is_date = number.contains(['-', '/', ':']) || matches!(groups[..], [_, 1 | 2, _]);
     let has_only_units = words(cell).iter().all(|word| is_among(word, &["tally", NOTCH, CURRENCY]));
-    (!number.is_empty() && !is_date && has_only_units) || is_rounded(cell) || parse_send_amount(cell).is_ok()
+    (!number.is_empty() && !is_date && has_only_units) || has_exponent(cell) || parse_send_amount(cell).is_ok()
 }
 
 /// Such as "5 coins".
@@ -49,26 +48,8 @@ pub fn is_whole_number(cell: &str) -> bool {
     !cell.is_empty() && cell.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Spreadsheets with decimal commas may separate thousands by points. A comma or point that could mean both is refused.
-pub fn read_amount(text: &str, is_in_notches: bool, has_commas: bool) -> Result<SendAmount, String> {
-    let (whole, rest) = text.split_once([',', '.']).unwrap_or_default();
-    let has_two_parts = is_whole_number(whole) && is_whole_number(rest);
-    let may_be_thousands = has_two_parts && rest.len() == 3 && whole != "0";
-    let has_two_readings = may_be_thousands && has_commas && (whole.len() <= 3 || text.contains(','));
-
-    let problem = match is_in_notches && text.ends_with(char::is_numeric) {
-        true if is_whole_number(text) => return parse_send_amount(&format!("{text}notch")),
-        true => "is not a whole number of notches",
-        _ if is_rounded(text) => "is a rounded number, and may lack digits: format the column with 8 decimals",
-        _ if has_two_readings => &format!("can be read in two ways: write {whole}{rest}, or {text}0"),
-        _ if text.contains(',') && !has_two_parts => "can be read in two ways: write it like 1234.5",
-        _ => return parse_send_amount(&text.replace(',', ".")),
-    };
-    Err(format!("'{text}' {problem}"))
-}
-
-/// Spreadsheets save a number as they show it, and show very small and very large ones rounded: `1.23457E-05`.
-fn is_rounded(text: &str) -> bool {
+/// Spreadsheets save very small and very large numbers like `1.23457E-05`.
+fn has_exponent(text: &str) -> bool {
     let (digits, exponent) = text.split_once(['E', 'e']).unwrap_or_default();
     digits.replace(',', ".").parse::<f64>().is_ok() && exponent.parse::<i8>().is_ok()
 }

@@ -96,6 +96,38 @@ fn a_clear_point_separates_decimals() {
 }
 
 #[test]
+fn an_amount_with_one_reading_is_paid() {
+    let notches = |amount: &str| paid(&format!("{};{amount}", address(1))).map(|paid| paid[0].0);
+
+    for amount in ["1,200.50", "1.200,50", "1 200,50", "1\u{202f}200,5", "1'200.50", "1,200.500", "1200,500"] {
+        assert_eq!(notches(amount), Ok(120_050_000_000), "{amount}");
+    }
+    for amount in ["12,50 TALLY", "12,5tally", "12.5000000000", "1.250.000.000 notches", "1250000000,00notch"] {
+        assert_eq!(notches(amount), Ok(1_250_000_000), "{amount}");
+    }
+}
+
+#[test]
+fn a_refused_amount_gets_its_true_reason() {
+    for (amount, reason) in [
+        ("1.500", "in two ways: write 1500, or 1.5000"),
+        ("1.500 TALLY", "in two ways: write 1500, or 1.5000"),
+        ("600,000 notches", "in two ways"),
+        ("1,20,0.5", "do not divide it into thousands"),
+        ("12 5", "do not divide it into thousands"),
+        ("1.200 500", "do not divide it into thousands"),
+        ("0,200.50", "do not divide it into thousands"),
+        ("600,5 notches", "not a whole number of notches"),
+        ("33,3333333333333", "round it"),
+        ("12,50 EUR", "its unit is neither TALLY nor notch"),
+        ("-12,50", "a minus sign"),
+    ] {
+        let error = paid(&format!("{};{amount}", address(1))).unwrap_err();
+        assert!(error.contains(reason), "{amount}: {error}");
+    }
+}
+
+#[test]
 fn every_mistake_names_its_line() {
     let (anna, bob) = (address(1), address(2));
     let mistyped = anna.to_string().replace('1', "b");
@@ -108,17 +140,20 @@ fn every_mistake_names_its_line() {
         (format!("{anna},0.000001\n"), "line 1: 0.00000100 TALLY is too little"),
         ("address,amount\nAnna,1\n".to_owned(), "line 2: 'Anna' is not an address: addresses begin like dtally1q"),
         (format!("Anna,1,{anna}\n"), "line 1: the address is not in the first column"),
-        (format!("{anna},1.25E-05\n"), "line 1: '1.25E-05' is a rounded number"),
-        (format!("{anna};1,25E-05\n"), "line 1: '1,25E-05' is a rounded number"),
+        (format!("{anna},1.25E-05\n"), "line 1: '1.25E-05' is not an amount: it has an exponent"),
+        (format!("{anna};1,25E-05\n"), "line 1: '1,25E-05' is not an amount: it has an exponent"),
         (format!("{anna};1,234\n"), "line 1: '1,234' can be read in two ways"),
         (format!("{anna};12,5\n{bob};1.234\n"), "line 2: '1.234' can be read in two ways: write 1234, or 1.2340"),
         (format!("{anna}\t1.234\n"), "line 1: '1.234' can be read in two ways"),
+        (format!("{anna},1\n,15.5\n"), "line 2: there is no recipient"),
+        (format!("{anna} 1.5\n"), &format!("line 1: '{anna} 1.5' is one cell")),
         (format!("{anna},12,5\n"), "line 1: '12,5' may be one amount"),
         (format!("address,amount\n{anna},12,5\n"), "line 2: more cells"),
         (format!("{anna},max\n{bob},max\n"), "line 2: only one of several recipients can get max"),
         (format!("{anna},1\n{bob},x1\n{bob},\n{bob},x2\n"), "line 2: 'x1' is not an amount"),
         (format!("{anna},1,\"rent\n{bob},1\n"), "the quotation mark on line 1"),
         ("address,amount\n".to_owned(), "it has no recipients"),
+        ("recipient,address,amount\n".to_owned(), "it has no recipients"),
     ];
     for (text, message) in cases {
         let error = parse(&text, &Params::devnet(), &Default::default(), &Default::default()).unwrap_err();
@@ -149,7 +184,7 @@ fn titles_above_the_headings_are_skipped() {
 #[test]
 fn no_payment_is_skipped_as_a_title() {
     let anna = address(1);
-    let names = Names(vec![("bob".parse().unwrap(), address(2))]);
+    let names = Names(vec![("bob".parse().unwrap(), address(2))]).into();
     let mistyped = anna.to_string().replace('1', "b");
     let refusal = |text: &str| parse(text, &Params::devnet(), &names, &Default::default()).unwrap_err();
 
@@ -199,7 +234,7 @@ fn the_note_quotes_a_skipped_title() {
     let text = format!("Wages #3 in Europe,100 %,,\naddress,amount\n{},1", address(1));
     let notices = Notices::default();
 
-    let (_, notes) = notices.collect(|| parse(&text, &Params::devnet(), &Names::default(), &notices).unwrap());
+    let (_, notes) = notices.collect(|| parse(&text, &Params::devnet(), &Default::default(), &notices).unwrap());
     assert_eq!(notes, ["note: line 1 is skipped, because it is above the headings: 'Wages #3 in Europe,100 %'"]);
 }
 

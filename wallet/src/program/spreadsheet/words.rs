@@ -8,8 +8,11 @@ pub const RECIPIENT: &str = "address adresse adres direccion indirizzo endereco 
 pub const ACCOUNT: &str = "wallet account konto link";
 pub const NAME: &str = "name nom nombre nome naam";
 pub const PERSON: &str = "who person user employee student member";
-pub const PAYER: &str = "from by sender senders sending payer debtor debit source origin our von absender \
-                         absenderadresse zahler auftraggeber expediteur payeur remitente mittente van отправитель";
+pub const PAYER: &str = "sender senders sending payer debtor debit absender absenderadresse zahler auftraggeber \
+                         expediteur payeur remitente mittente отправитель";
+/// These say where something comes from: the money, or only the text in a cell.
+pub const ORIGIN: &str = "from by source origin our von van";
+pub const POSSESSIVE: &str = "s of";
 pub const NOTE: &str = "label note comment description notiz";
 pub const AMOUNT: &str = "amount amounts value sum total tally notch notches betrag summe montant importe monto \
                           cantidad importo valor bedrag kwota сумма 金额 金額";

@@ -155,7 +155,7 @@ fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, 
         Address::parse_for(&payee.address.to_string(), &online.wallet.params)?;
     }
     if let Some(path) = &args.from_csv {
-        payees = spreadsheet::read(path, &online.wallet.params, &context.readable_names(), &context.notices)?;
+        payees = spreadsheet::read(path, &online.wallet.params, &context.owners(), &context.notices)?;
     }
 
     let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });

@@ -1,6 +1,7 @@
 //! The rule for columns. Each table means 5 TALLY for Bob. `ALICE` and `BOB` stand for addresses, and `|` ends a line.
 
 use tally_primitives::names::Names;
+use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 
 use super::{SendAmount, address, parse};
@@ -9,12 +10,23 @@ use crate::program::Notices;
 /// The label of the payment.
 #[track_caller]
 fn pay_bob(table: &str) -> Result<Option<String>, String> {
+    let notices = Notices::default();
+    notices.collect(|| pay_bob_with(table, &notices)).0
+}
+
+#[track_caller]
+fn notices_of(table: &str) -> Vec<String> {
+    let notices = Notices::default();
+    notices.collect(|| pay_bob_with(table, &notices).expect(table)).1
+}
+
+#[track_caller]
+fn pay_bob_with(table: &str, notices: &Notices) -> Result<Option<String>, String> {
     let names = Names(vec![("alice".parse().unwrap(), address(1)), ("bob".parse().unwrap(), address(2))]);
     let text =
         table.replace('|', "\n").replace("ALICE", &address(1).to_string()).replace("BOB", &address(2).to_string());
-    let notices = Notices::default();
 
-    let payees = notices.collect(|| parse(&text, &Params::devnet(), &names, &notices)).0?;
+    let payees = parse(&text, &Params::devnet(), &names.into(), notices)?;
     let [payee] = &payees[..] else { panic!("{table}: {payees:?}") };
     assert_eq!((&payee.address, payee.amount), (&address(2), SendAmount::Exactly("5".parse().unwrap())), "{table}");
     Ok(payee.label.as_ref().map(ToString::to_string))
@@ -109,6 +121,81 @@ fn a_name_beside_an_address_is_its_label() {
 }
 
 #[test]
+fn a_recipient_beside_a_bare_address_is_its_label() {
+    for (table, label) in [
+        ("Recipient,Address,Amount|Bob Smith,BOB,5", "Bob Smith"),
+        ("Payee,Wallet,Date,Amount|Bob Smith,BOB,2027-01-02,5", "Bob Smith"),
+        ("Empfänger;Adresse;Lohn|Bob Schmidt;BOB;5,00", "Bob Schmidt"),
+        ("Recipient name,Recipient address,Amount|Bob,BOB,5", "Bob"),
+        ("Payee,Payee's address,Amount|Bob Smith,BOB,5", "Bob Smith"),
+        ("Name,Address,Wallet,Wage|Bob Smith,12 High Street,BOB,5", "Bob Smith"),
+        ("Recipient,Address,Amount|bob,12 High Street,5", "12 High Street"),
+    ] {
+        assert_eq!(pay_bob(table), Ok(Some(label.to_owned())), "{table}");
+    }
+
+    for table in ["Payee,Refund address,Amount|Bob Smith,ALICE,5", "Payee,Refund address,Amount|bob,ALICE,5"] {
+        assert!(pay_bob(table).expect_err(table).contains("both 'Payee' and 'Refund address'"), "{table}");
+    }
+}
+
+#[test]
+fn a_name_for_another_address_names_its_row() {
+    for headings in ["recipient,address", "payee,wallet", "Recipient name,Recipient address"] {
+        let error = pay_bob(&format!("{headings},amount|carol,BOB,5|bob,ALICE,5")).expect_err(headings);
+        assert!(error.starts_with("line 3: 'bob' is this wallet's name for another address"), "{error}");
+    }
+
+    // Two people may have one name.
+    let [warning] = &notices_of("name,address,amount|alice,BOB,5")[..] else { panic!("one warning") };
+    assert!(warning.starts_with("warning: line 2: 'alice' is this wallet's name for another"), "{warning}");
+    assert!(notices_of("label,address,amount|alice,BOB,5").is_empty());
+}
+
+#[test]
+fn a_name_fits_all_addresses_of_its_person() {
+    let bob = "bob".parse().unwrap();
+    let mut owners = Owners::from(Names(vec![("bob".parse().unwrap(), address(2))]));
+    owners.add_wallet(&bob, &[address(2).lock, address(3).lock]);
+
+    let table = format!("recipient,address,amount\nBob,{},5", address(3));
+    assert_eq!(parse(&table, &Params::devnet(), &owners, &Notices::default()).unwrap()[0].address, address(3));
+}
+
+#[test]
+fn a_remark_on_addresses_never_pays_the_names() {
+    for heading in
+        ["Address from form", "Wallet (by email)", "Adresse von Bob", "Address (see note)", "Our student's address"]
+    {
+        for names in ["name", "recipient"] {
+            let error = pay_bob(&format!("{names},{heading},amount|alice,BOB,5")).expect_err(heading);
+            assert!(error.contains(&format!("'{heading}' may be")), "{error}");
+
+            pay_bob(&format!("{names},{heading},amount|bob,BOB,5")).expect(heading);
+        }
+        pay_bob(&format!("refund address,{heading},amount|ALICE,BOB,5")).expect_err(heading);
+    }
+
+    for heading in
+        ["from", "approved by", "note", "address from", "sent from wallet", "From my wallet", "Sender public address"]
+    {
+        pay_bob(&format!("name,{heading},amount|bob,ALICE,5")).expect(heading);
+    }
+}
+
+#[test]
+fn a_note_names_the_numbers_that_are_not_paid() {
+    let note = |paid: &str, others: &str| {
+        [format!("note: the wallet pays the amounts in {paid}, not the numbers in {others}")]
+    };
+
+    assert_eq!(notices_of("address,Total,Paid,Outstanding|BOB,5,4,1"), note("'Total'", "'Paid' or 'Outstanding'"));
+    assert_eq!(notices_of("address,amount,|BOB,5,7 coins"), note("'amount'", "column 3"));
+    assert_eq!(notices_of("link,invoice|tallystick:BOB?amount=5,417"), note("the links", "'invoice'"));
+    assert!(notices_of("date,address,wallet,amount|2027-01-02,12 High Street,BOB,5").is_empty());
+}
+
+#[test]
 fn unclear_tables_are_refused() {
     for (table, message) in [
         ("from,amount|alice,5", "no column has recipients"),
@@ -152,8 +239,8 @@ fn unclear_tables_are_refused() {
 fn the_advised_headings_settle_a_table() {
     for [other, right, rest, role] in [
         ["Od", "Do", "Kwota|alice,bob,5", "address"],
-        ["address", "recipient", "amount|ALICE,bob,5", "address"],
-        ["wallet", "payee", "amount|ALICE,bob,5", "address"],
+        ["address", "recipient", "amount|ALICE,BOB,5", "address"],
+        ["refund address", "payee", "amount|ALICE,bob,5", "address"],
         ["total", "net", "address|7,5,BOB", "amount"],
         ["total", "to pay", "address|7,5,BOB", "amount"],
         ["amount", "amount after tax", "address|7,5,BOB", "amount"],

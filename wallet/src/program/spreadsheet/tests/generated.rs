@@ -12,7 +12,7 @@ use crate::program::Notices;
 
 /// The first one pays, and the number of an address is the index here.
 const PEOPLE: [&str; 4] = ["alice", "bob", "carol", "dave"];
-const SPOILT_CELLS: [&str; 7] = ["", "bbo", "n/a", "1,200.50", "-3", "5 EUR", "dtally1qcutoff"];
+const SPOILT_CELLS: [&str; 7] = ["", "bbo", "n/a", "1,20.50", "-3", "5 EUR", "dtally1qcutoff"];
 
 #[derive(Clone, Copy, Debug)]
 struct Payment {
@@ -65,7 +65,7 @@ impl Table {
 
         let names = Names((0..).zip(PEOPLE).map(|(number, name)| (name.parse().unwrap(), address(number))).collect());
         let notices = Notices::default();
-        let payees = notices.collect(|| parse(&text, &Params::devnet(), &names, &notices)).0?;
+        let payees = notices.collect(|| parse(&text, &Params::devnet(), &names.into(), &notices)).0?;
 
         let amount = |payment: &Payment| SendAmount::Exactly(Amount::from_notches(payment.hundredths * 1_000_000));
         let expected = Vec::from_iter(self.payments.iter().map(|payment| (address(payment.person), amount(payment))));

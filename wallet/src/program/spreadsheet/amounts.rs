@@ -1,0 +1,80 @@
+//! The amount in a cell. Languages differ in their separators: `1,200.50`, `1.200,50` and `1 200,50` are the same
+//! number. But `1,200` has two readings, and is refused.
+
+use tally_primitives::units::Amount;
+
+use super::words::{NOTCH, has_word};
+use crate::payments::plan::SendAmount;
+use crate::program::options::parse_send_amount;
+
+/// These separate the decimals, or the thousands.
+const POINTS: [char; 2] = ['.', ','];
+/// These separate only thousands.
+const GAPS: [char; 6] = [' ', '\u{a0}', '\u{2009}', '\u{202f}', '\'', '’'];
+
+/// How a table writes its amounts.
+#[derive(Clone, Copy)]
+pub struct Notation {
+    pub is_in_notches: bool,
+    /// Whether the table may have decimal commas. Then a point may separate thousands.
+    pub has_commas: bool,
+}
+
+pub fn read_amount(text: &str, notation: Notation) -> Result<SendAmount, String> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let number = number.trim_end();
+    if !is_number(number) || format!("1{unit}").parse::<Amount>().is_err() {
+        // This is `max`, or it has another fault than its separators.
+        return parse_send_amount(text);
+    }
+
+    // Nobody writes notches with three decimals.
+    let is_in_notches = if unit.is_empty() { notation.is_in_notches } else { has_word(unit, &[NOTCH]) };
+    let may_be_thousands = notation.has_commas || is_in_notches;
+    let Digits { whole, decimals } =
+        split(number, may_be_thousands).map_err(|problem| format!("'{text}' {problem}"))?;
+
+    if !is_in_notches {
+        parse_send_amount(&format!("{whole}.{decimals}"))
+    } else if decimals.bytes().all(|digit| digit == b'0') {
+        parse_send_amount(&format!("0{whole}notch"))
+    } else {
+        Err(format!("'{text}' is not a whole number of notches"))
+    }
+}
+
+fn is_number(text: &str) -> bool {
+    let digits = text.replace(POINTS, "").replace(GAPS, "");
+    !digits.is_empty() && digits.bytes().all(|digit| digit.is_ascii_digit())
+}
+
+/// A number without its separators.
+struct Digits<'a> {
+    whole: String,
+    decimals: &'a str,
+}
+
+fn split(number: &str, may_be_thousands: bool) -> Result<Digits<'_>, String> {
+    // The last point or comma separates the decimals, unless the same sign comes twice.
+    let point = number.chars().rfind(|sign| POINTS.contains(sign));
+    let point = point.filter(|point| number.matches(*point).count() == 1);
+    let (whole, decimals) = point.and_then(|point| number.split_once(point)).unwrap_or((number, ""));
+
+    if may_be_thousands && decimals.len() == 3 && (1..=3).contains(&whole.len()) && whole != "0" {
+        return Err(format!("can be read in two ways: write {whole}{decimals}, or {number}0"));
+    }
+    match without_thousands_separators(whole) {
+        Some(whole) if !decimals.contains(GAPS) => Ok(Digits { whole, decimals }),
+        _ => Err("has separators that do not divide it into thousands: write it like 1234.5".to_owned()),
+    }
+}
+
+/// `None` unless one sign divides the digits into groups of three.
+fn without_thousands_separators(whole: &str) -> Option<String> {
+    let Some(separator) = whole.chars().find(|sign| !sign.is_ascii_digit()) else { return Some(whole.to_owned()) };
+    let (first, rest) = whole.split_once(separator)?;
+
+    let is_group = |group: &str| group.len() == 3 && group.bytes().all(|digit| digit.is_ascii_digit());
+    let is_grouped = (1..=3).contains(&first.len()) && !first.starts_with('0') && rest.split(separator).all(is_group);
+    is_grouped.then(|| whole.replace(separator, ""))
+}
