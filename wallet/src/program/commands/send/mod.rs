@@ -4,13 +4,16 @@
 //! |---|---|
 //! | `order.rs` | step 1: is this a new payment, or one that the wallet has made before? |
 //! | `selection.rs` | step 2: the fee rate, the coins and the change |
+//! | `summary.rs`, `labels.rs` | the end of step 2: what the owner reads, and the labels of a table's rows |
 //! | `../paying.rs` | steps 3 to 5, which `bump`, `cancel` and `speed-up` take too |
 //! | `../confirming.rs` | afterwards: `--wait` |
 //! | `retry.rs` | `wallet retry`, whose owner names the order |
 
+mod labels;
 mod order;
 pub mod retry;
 mod selection;
+mod summary;
 
 use std::path::PathBuf;
 

@@ -1,105 +1,157 @@
-//! Step 2 of a payment: selects its coins, and writes the summary that the owner agrees to. The algorithm is in
-//! [`tally_wallet_core::selection`].
+//! Step 2 of a payment: [`select_coins`] has its steps. The algorithm is in [`tally_wallet_core::selection`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::names::Names;
-use tally_primitives::transaction::{OutPoint, Output};
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 
 use super::Instruction;
+use super::labels::{address_labels, output_labels};
 use super::order::UnpaidOrder;
-use crate::ledger::{CoinError, Label, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::CoinChoice;
-use crate::payments::plan::{Payment, Request};
+use super::summary::Summary;
+use crate::ledger::{CoinError, OwnedCoin, Snapshot, saturating_sum, sum};
+use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef, Terms};
+use crate::payments::plan::{FeeLimit, Payment, Request};
 use crate::payments::planner::Planner;
-use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
-use crate::payments::{SpendableCoins, SyncedState, Wallet, WithheldSum, history, why_not_spendable};
+use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
+use crate::payments::{OnlineWallet, SpendableCoins, SyncedState, Wallet, WithheldSum, history, why_not_spendable};
 use crate::program::Result;
-use crate::program::commands::paying::{Draft, Session, describe};
+use crate::program::commands::paying::{Draft, Session};
 use crate::program::options::FeeOptions;
 use crate::program::outbid::warn_if_held_back;
-use crate::program::recipients::Payee;
 use crate::sources::Parents;
 
 const NOT_THERE: &str = "it is not under this policy, or still locked (see `wallet policy coins`)";
 
-/// Plans the next transaction of an order. It conflicts with the earlier ones, so that only one of them can confirm.
+/// Plans the next transaction of an order.
 pub(super) fn select_coins(
     session: &mut Session<'_>,
     instruction: Instruction,
     order: UnpaidOrder,
     fee: &FeeOptions,
 ) -> Result<Draft> {
-    let Session { context, online, synced, consent, .. } = session;
-    let Instruction { mut request, payees, from, coins: named_coins } = instruction;
+    // 1. Find the earlier attempts, if there are any. The new transaction must conflict with them, so that only one can
+    // confirm.
+    let earlier = EarlierAttempts::find(&session.synced, order, &instruction.request.terms)?;
 
-    let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
-    let conflicting = order.conflicting(synced, &request.terms);
-    let replaced = synced.payments_of(&conflicting);
-    let kept = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore);
-    let agreement = kept.and_then(|order| synced.book().agreement(order));
+    // 2. Ask the node for a fee rate, unless the owner has named one.
+    let pricing = ask_fee_rate(session, fee)?;
 
-    let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
-    if consent.yes {
-        pricing.exclude_strangers(synced);
+    // 3. List the coins that the wallet may spend: its own, or those of a policy.
+    let mut spendable = list_spendable(session, instruction.from.as_deref(), &earlier)?;
+
+    // 4. Choose coins that cover the amounts and the fee. The rest returns as change.
+    let priced = choose_coins(session, &instruction, &earlier, &mut spendable, pricing, fee.limit())?;
+    warn_if_held_back(session.context, &mut session.online.nodes, &priced);
+
+    // 5. Write the summary that the owner agrees to.
+    let left = left_by_max(&priced.payment, &instruction, &earlier, &spendable);
+    let summary = Summary {
+        payees: &instruction.payees,
+        priced: &priced,
+        spendable: &spendable,
+        left: left.as_deref().unwrap_or_default(),
+        repeats: earlier.newest(),
+    };
+    let summary = summary.text(session);
+
+    // 6. Add what the wallet file keeps beside the transaction: the labels, and the owner's instruction.
+    Ok(Draft {
+        circumstances: order.circumstances(fee.max_fee),
+        earlier: earlier.newest(),
+        signer: spendable.signer,
+        missing: spendable.missing,
+        left: left.map(|left| saturating_sum(left.into_iter().map(|sum| sum.amount))),
+        ..labelled_draft(session, instruction, order, priced.payment, summary)
+    })
+}
+
+/// What earlier transactions demand of the next one. A first attempt has none of this.
+struct EarlierAttempts {
+    /// The orders to conflict with.
+    orders: Vec<OrderId>,
+    /// Their payments. The one that is repeated is the last.
+    payments: Vec<Txid>,
+    agreed: Option<AgreedCoins>,
+}
+
+/// The only coins that an order may spend.
+struct AgreedCoins {
+    order: OrderRef,
+    agreement: Agreement,
+}
+
+impl EarlierAttempts {
+    fn find(synced: &SyncedState, order: UnpaidOrder, terms: &Terms) -> Result<EarlierAttempts> {
+        let orders = order.conflicting(synced, terms);
+        let payments = synced.payments_of(&orders);
+
+        let repeated = order.earlier().map(|id| synced.book().order(id)).transpose()?;
+        let agreed = repeated.filter(|_| order.coin_choice() == CoinChoice::AsBefore).and_then(|repeated| {
+            Some(AgreedCoins { order: repeated.reference(), agreement: synced.book().agreement(repeated)? })
+        });
+        Ok(EarlierAttempts { orders, payments, agreed })
     }
 
-    // If others must sign too, a retried order gets a draft, like its replacement would.
-    let mut spendable = match &from {
-        Some(name) => SpendableCoins::of_policy(&mut online.wallet, synced, &mut online.nodes, name, &replaced)?,
-        None => SpendableCoins::of_wallet(&mut online.wallet, &synced.snapshot)?,
-    };
+    fn newest(&self) -> Option<Txid> {
+        self.payments.last().copied()
+    }
+}
 
-    let earlier_change = replaced.last().and_then(|last| change_of_draft(&online.wallet, synced, last));
+fn ask_fee_rate(session: &mut Session<'_>, fee: &FeeOptions) -> Result<Pricing> {
+    let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), &mut session.online.nodes)?;
+    if session.consent.yes {
+        pricing.exclude_strangers(&session.synced);
+    }
+    Ok(pricing)
+}
+
+/// If others must sign too, a retried order gets a draft, like its replacement would.
+fn list_spendable(
+    session: &mut Session<'_>,
+    policy: Option<&str>,
+    earlier: &EarlierAttempts,
+) -> Result<SpendableCoins> {
+    let OnlineWallet { wallet, nodes } = &mut session.online;
+    Ok(match policy {
+        Some(name) => SpendableCoins::of_policy(wallet, &session.synced, nodes, name, &earlier.payments)?,
+        None => SpendableCoins::of_wallet(wallet, &session.synced.snapshot)?,
+    })
+}
+
+fn choose_coins(
+    session: &mut Session<'_>,
+    instruction: &Instruction,
+    earlier: &EarlierAttempts,
+    spendable: &mut SpendableCoins,
+    pricing: Pricing,
+    limit: FeeLimit,
+) -> Result<PricedPayment> {
+    let OnlineWallet { wallet, nodes } = &mut session.online;
+    let synced = &session.synced;
+
+    let earlier_change = earlier.newest().and_then(|txid| change_of_draft(wallet, synced, &txid));
     let target = Request {
-        recipients: request.terms.recipients.clone(),
+        recipients: instruction.request.terms.recipients.clone(),
         rate: pricing.usual().rate,
-        memo: request.options.memo.clone().into_bytes(),
+        memo: instruction.request.options.memo.clone().into_bytes(),
         change_to: earlier_change.unwrap_or(spendable.change_to),
-        limit: fee.limit(),
-        must_spend: match agreement {
+        limit,
+        must_spend: match earlier.agreed {
             Some(_) => Vec::new(),
-            None => take_named(&online.wallet, &synced.snapshot, &mut spendable, &named_coins)?,
+            None => take_named(wallet, &synced.snapshot, spendable, &instruction.coins)?,
         },
         input_size: spendable.input_size,
         parents: Parents::default(),
     };
-    let mut planner = Planner { synced, ledger: online.wallet.ledger(), nodes: &mut online.nodes, pricing };
-    let planned = match agreement.as_ref().zip(earlier.map(|order| order.reference())) {
-        Some((agreement, order)) => planner.plan_within(order, agreement, target, &spendable.coins),
-        None => planner.plan_conflicting(&conflicting, target, &spendable.coins),
+
+    let mut planner = Planner { synced, ledger: wallet.ledger(), nodes, pricing };
+    let planned = match &earlier.agreed {
+        Some(agreed) => planner.plan_within(agreed.order, &agreed.agreement, target, &spendable.coins),
+        None => planner.plan_conflicting(&earlier.orders, target, &spendable.coins),
     };
-    let priced = planned.map_err(|error| error.with_withheld(spendable.withheld))?;
-    warn_if_held_back(context, &mut online.nodes, &priced);
-    let PricedPayment { payment, price } = priced;
-
-    let why_unspent = if agreement.is_some() { "not part of this order" } else { "coins worth less than their fee" };
-    let left = payment.max_to.filter(|_| named_coins.is_empty()).map(|_| left_by(&payment, &spendable, why_unspent));
-    let names = context.readable_names();
-    let mut summary = summary(&online.wallet, &names, &payment, &payees, &price, &spendable);
-    summary.extend(left.iter().flatten().map(left_line));
-    match replaced.last() {
-        Some(txid) => summary.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
-        None => summary.extend(reused(&online.wallet, synced, &names, &payees)),
-    }
-
-    if let Some(balances) = &mut request.options.balances {
-        balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
-    }
-    Ok(Draft {
-        circumstances: order.circumstances(fee.max_fee),
-        earlier: replaced.last().copied(),
-        signer: spendable.signer,
-        missing: spendable.missing,
-        label: request.options.label.clone(),
-        output_labels: output_labels(&payment, &payees),
-        notes: history::relabel_addresses(&mut online.wallet, synced, &mut online.nodes, address_labels(&payees)),
-        left: left.map(|left| saturating_sum(left.into_iter().map(|sum| sum.amount))),
-        ..Draft::new(order.command(request), payment, summary.join("\n"), "Send it?")
-    })
+    Ok(planned.map_err(|error| error.with_withheld(spendable.withheld))?)
 }
 
 /// The coins that the owner has named. If there are any, no other coin remains spendable.
@@ -128,96 +180,43 @@ fn change_of_draft(wallet: &Wallet, synced: &SyncedState, txid: &Txid) -> Option
     synced.book().graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
 }
 
-/// What the owner sees before they agree.
-fn summary(
-    wallet: &Wallet,
-    names: &Names,
+/// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the
+/// wallet. `None` for other payments, and if the owner has named the coins.
+fn left_by_max(
     payment: &Payment,
-    payees: &[Payee],
-    price: &Price,
+    instruction: &Instruction,
+    earlier: &EarlierAttempts,
     spendable: &SpendableCoins,
-) -> Vec<String> {
-    let amount = payment.amount().short();
-    let mut lines = vec![match (payees, payees.first().and_then(|payee| names.of(&payee.address.lock))) {
-        ([_], Some(name)) => format!("Pay {name} {amount} TALLY"),
-        ([_], None) => format!("Pay {amount} TALLY"),
-        _ => format!("Pay {amount} TALLY to {} recipients", payees.len()),
-    }];
-    lines.extend(spendable.title.iter().map(|title| format!("From {title}")));
-
-    let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
-    lines.extend(describe(payment, (&addresses, names), price));
-    lines.push(total_line(wallet, payment, payees));
-
-    lines.extend(payees.iter().filter_map(Payee::overridden_amount).map(|warning| format!("Warning: {warning}.")));
-    if payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change() {
-        lines.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
+) -> Option<Vec<WithheldSum>> {
+    if payment.max_to.is_none() || !instruction.coins.is_empty() {
+        return None;
     }
-    lines
-}
 
-/// The summary's total. Amounts to the wallet's own addresses do not count, because they stay in it.
-fn total_line(wallet: &Wallet, payment: &Payment, payees: &[Payee]) -> String {
-    let to_others = payees.iter().zip(&payment.amounts).filter(|(payee, _)| !wallet.is_mine(&payee.address.lock));
-    let to_others = saturating_sum(to_others.map(|(_, amount)| *amount));
-    let to_self = payment.amount().checked_sub(to_others).unwrap_or_default();
-    let total = saturating_sum([to_others, payment.fee]);
-
-    if to_self == Amount::ZERO {
-        format!("You pay {total} TALLY in all.")
-    } else if to_others == Amount::ZERO {
-        format!("You pay yourself, so only the fee of {total} TALLY leaves the wallet.")
-    } else {
-        format!("You pay {total} TALLY in all. Another {} TALLY go to your own addresses.", to_self.short())
-    }
-}
-
-/// Finds the output of each row of a table. The transaction has them in another order.
-fn output_labels(payment: &Payment, payees: &[Payee]) -> BTreeMap<u32, Label> {
-    let mut labels = BTreeMap::new();
-    for (payee, value) in payees.iter().zip(&payment.amounts) {
-        let Some(label) = &payee.label else { continue };
-
-        let paid = Output { value: *value, lock: payee.address.lock };
-        let found = (0..).zip(&payment.outputs).find(|(index, output)| **output == paid && !labels.contains_key(index));
-        labels.extend(found.map(|(index, _)| (index, label.clone())));
-    }
-    labels
-}
-
-fn address_labels(payees: &[Payee]) -> BTreeMap<LockHash, Label> {
-    let mut labels: BTreeMap<LockHash, Vec<&str>> = BTreeMap::new();
-    for (address, label) in payees.iter().filter_map(|payee| Some((&payee.address, payee.label.as_ref()?.as_str()))) {
-        let known = labels.entry(address.lock).or_default();
-        if !known.contains(&label) {
-            known.push(label);
-        }
-    }
-    labels.into_iter().filter_map(|(lock, texts)| Some((lock, history::join_rows(&texts)?))).collect()
-}
-
-/// A warning for each address that was paid before. An address with a name is meant to be paid again, and gets none.
-fn reused(wallet: &Wallet, synced: &SyncedState, names: &Names, payees: &[Payee]) -> Vec<String> {
-    let mut seen = BTreeSet::new();
-    let paid = history::paid_before(wallet, synced, &payees.iter().map(|payee| payee.address.lock).collect::<Vec<_>>());
-    let warning = |address: &Address| {
-        let time = paid.get(&address.lock).filter(|_| names.of(&address.lock).is_none())?;
-        let which = if payees.len() == 1 { "this address".to_owned() } else { address.to_string() };
-        Some(format!(
-            "Warning: {which} was paid before ({time}). A new one would not show everybody that both payments went to the \
-             same owner."
-        ))
-    };
-    payees.iter().map(|payee| &payee.address).filter(|address| seen.insert(address.lock)).filter_map(warning).collect()
-}
-
-fn left_line(WithheldSum { amount, reason }: &WithheldSum) -> String {
-    format!("{amount} TALLY stay in the wallet: {reason}.")
-}
-
-/// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the wallet.
-fn left_by(payment: &Payment, spendable: &SpendableCoins, why_unspent: &str) -> Vec<WithheldSum> {
+    let reason = if earlier.agreed.is_some() { "not part of this order" } else { "coins worth less than their fee" };
     let unspent = sum(&spendable.coins).checked_sub(sum(&payment.spent)).filter(|amount| *amount > Amount::ZERO);
-    let unspent = unspent.map(|amount| WithheldSum { amount, reason: why_unspent.to_owned() });
-    spendable.withheld.sums().chain(unspent).collect()
+    let unspent = unspent.map(|amount| WithheldSum { amount, reason: reason.to_owned() });
+    Some(spendable.withheld.sums().chain(unspent).collect())
+}
+
+fn labelled_draft(
+    session: &mut Session<'_>,
+    instruction: Instruction,
+    order: UnpaidOrder,
+    payment: Payment,
+    summary: String,
+) -> Draft {
+    let OnlineWallet { wallet, nodes } = &mut session.online;
+    let Instruction { mut request, payees, .. } = instruction;
+
+    // With this, a repeated `max` can tell whether more money has come.
+    if let Some(balances) = &mut request.options.balances {
+        balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
+    }
+
+    Draft {
+        label: request.options.label.clone(),
+        output_labels: output_labels(&payment, &payees),
+        notes: history::relabel_addresses(wallet, &session.synced, nodes, address_labels(&payees)),
+        ..Draft::new(order.command(request), payment, summary, "Send it?")
+    }
 }
