@@ -9,7 +9,7 @@ use crate::filter_commitment::FilterCommitment;
 use crate::hash::LockHash;
 use crate::names::{Name, Names};
 use crate::transaction::{Output, Transaction};
-use crate::units::Amount;
+use crate::units::{Amount, Height};
 
 /// What has become of a coin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -120,6 +120,16 @@ pub(crate) fn sums_by_lock(transaction: &Transaction) -> BTreeMap<LockHash, u64>
 /// Whether an output only commits to filters, and pays nobody (BLK-07).
 pub fn is_commitment(transaction: &Transaction, index: usize) -> bool {
     transaction.is_coinbase() && transaction.outputs.get(index).and_then(FilterCommitment::of_output).is_some()
+}
+
+/// What a picture says in place of the address of a [commitment](is_commitment).
+#[doc(hidden)]
+pub const COMMITMENT_TEXT: &str = "commits to the filters of the blocks below";
+
+/// What a picture of a coinbase shows in place of inputs. The genesis block has no other transaction, and so no fees.
+#[doc(hidden)]
+pub fn coinbase_source(height: Option<Height>) -> &'static str {
+    if height == Some(Height::GENESIS) { "New money" } else { "New money and fees" }
 }
 
 /// A picture has room for this many inputs, and as many outputs.

@@ -13,7 +13,7 @@
 
 use tally_primitives::address::Address;
 use tally_primitives::flow::{self, CoinState};
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, Height};
 use tally_process::signs;
 
 #[derive(Clone, Debug, Default)]
@@ -26,11 +26,23 @@ pub struct Row {
     pub address: Option<Address>,
 }
 
+impl Row {
+    /// The output of a coinbase that [pays nobody](flow::is_commitment).
+    pub fn commitment(value: Amount) -> Row {
+        Row { value, text: format!("not a coin: it {}", flow::COMMITMENT_TEXT), ..Row::default() }
+    }
+}
+
+/// What stands in place of the inputs of a coinbase in the block at this height.
+pub fn coinbase_remark(height: Option<Height>) -> String {
+    format!("No inputs: {}", flow::coinbase_source(height).to_lowercase())
+}
+
 pub struct Flow {
     pub inputs: Vec<Row>,
     pub outputs: Vec<Row>,
     /// What follows the number of inputs, if there are any, and that of outputs.
-    pub remarks: [&'static str; 2],
+    pub remarks: [String; 2],
     /// With its lines of explanation.
     pub fee: Option<(Amount, Vec<String>)>,
 }
@@ -54,7 +66,7 @@ impl Flow {
 
         // Each line has a drawing, which may become ASCII, and a text, which stays as it is.
         let count = if inputs.is_empty() { String::new() } else { counted(self.inputs.len(), "input") };
-        let mut lines = vec![("     ".to_owned(), count + self.remarks[0])];
+        let mut lines = vec![("     ".to_owned(), count + &self.remarks[0])];
         let add = |lines: &mut Vec<(String, String)>, branch: &str, row: &Row| {
             let sign = row.state.map_or(' ', |state| signs::coin(state, row.is_reward));
             lines.push((format!("{branch}{sign} "), format!("{:>width$}  {}", row.value, row.text)));
@@ -65,7 +77,7 @@ impl Flow {
             add(&mut lines, if index == 0 { "┌──" } else { "├──" }, row);
         }
         lines.push(("│".to_owned(), String::new()));
-        lines.push(("│    ".to_owned(), counted(output_count, "output") + self.remarks[1]));
+        lines.push(("│    ".to_owned(), counted(output_count, "output") + &self.remarks[1]));
         for (index, row) in self.outputs.iter().enumerate() {
             let is_last = index + 1 == self.outputs.len() && self.fee.is_none();
             add(&mut lines, if is_last { "└─►" } else { "├─►" }, row);

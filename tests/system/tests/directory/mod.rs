@@ -7,6 +7,7 @@ mod agreement;
 mod clocks;
 mod examples;
 mod finding;
+mod rewards;
 mod sequences;
 mod shell;
 mod trust;

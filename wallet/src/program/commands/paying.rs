@@ -11,7 +11,7 @@ use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::Names;
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::{Amount, FeeRate};
+use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
 use super::{Printed, Reported, sent_in};
@@ -305,7 +305,8 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
     let remarks = [
         if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
         if payment.change.is_some() { ": the new coins" } else { ", and no change" },
-    ];
+    ]
+    .map(str::to_owned);
     let fee =
         Some((payment.fee, [vec!["fee: the rest, for the miner".to_owned()], fee_parts(payment, price)].concat()));
     let flow = Flow { inputs: payment.spent.iter().map(input).collect(), outputs, remarks, fee };
@@ -320,16 +321,22 @@ pub(super) fn fee_line(payment: &Payment, price: &Price) -> String {
     format!("Fee     {:>17} TALLY  ({})", payment.fee, fee_parts(payment, price).join(", "))
 }
 
-/// What the fee pays for: the transaction's own bytes, and perhaps its parents.
+/// What the fee pays for: the transaction's own bytes, and perhaps its parents. It may also take in small change.
 pub(super) fn fee_parts(payment: &Payment, price: &Price) -> Vec<String> {
-    let for_parents = price.fee_for_parents();
-    let rate = FeeRate::of(payment.fee.checked_sub(for_parents).unwrap_or_default(), payment.size);
+    let mut parts = vec![format!("{} bytes at {}: {}", payment.size, price.rate, price.source)];
 
-    let mut parts = vec![format!("{} bytes at {rate}: {}", payment.size, price.source)];
+    let for_parents = price.fee_for_parents();
     if for_parents > Amount::ZERO {
         parts.push(format!("and {for_parents} to lift unconfirmed parents to that rate"));
     }
+    parts.extend(small_change(payment, price));
     parts
+}
+
+/// Explains the part of the fee that its price does not ask for.
+fn small_change(payment: &Payment, price: &Price) -> Option<String> {
+    let excess = payment.fee.checked_sub(price.fee_for(payment.size)).filter(|excess| *excess > Amount::ZERO)?;
+    payment.change.is_none().then(|| format!("and {excess} of change, which is not worth an output"))
 }
 
 /// A payment that was sent, or would be.

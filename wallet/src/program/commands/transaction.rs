@@ -5,11 +5,12 @@ use serde::Serialize;
 use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::conflict::{Conflict, Outcome};
+use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::names::Name;
 use tally_primitives::owners::Owners;
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::commands_in;
 use tally_rpc::fate::Rival;
@@ -22,7 +23,7 @@ use crate::orders::Status;
 use crate::payments::dates::Dates;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, history};
 use crate::policies::UnixTime;
-use crate::program::flow::{Flow, Row, counted};
+use crate::program::flow::{Flow, Row, coinbase_remark, counted};
 use crate::program::ids::TypedTxid;
 use crate::program::options::pasted;
 use crate::program::outbid::{find_outbid, find_remedy, how_to_pay_more};
@@ -91,6 +92,9 @@ struct Part {
     name: Option<Name>,
     /// Whether its address is one of the wallet's for change.
     change: bool,
+    /// Such an output of a coinbase is not a coin, and has no state.
+    #[serde(skip)]
+    is_commitment: bool,
     /// Of an output, if the wallet can tell.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<CoinState>,
@@ -138,6 +142,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let mut outputs = outputs_of(&mut wallet, &owners, &info, height)?;
     for (part, output) in outputs.iter_mut().zip(&info.vout) {
         part.state = match place {
+            _ if part.is_commitment => None,
             _ if lost => Some(CoinState::Lost),
             None => Some(CoinState::Waiting),
             Some(_) => is_unspent(&mut nodes, snapshot, OutPoint { txid, index: output.n }, part.ours)
@@ -155,7 +160,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         replaced_by: winner.as_ref().map(|winner| winner.txid).or(replaced_by),
         outcome: winner.map(|winner| winner.outcome),
         outbid: if place.is_none() { nodes.ask(|node| find_outbid(node, txid)).unwrap_or_default() } else { None },
-        is_coinbase: matches!(info.vin[..], [InputInfo::Coinbase { .. }]),
+        is_coinbase: is_coinbase(&info),
         height,
         time: place.map(|place| Dates::ask(&mut nodes, &wallet.params).of(height, UnixTime(place.time))),
         confirmations: place.map_or(0, |place| place.confirmations),
@@ -266,8 +271,15 @@ fn outputs_of(
     for (part, output) in parts.iter_mut().zip(&info.vout) {
         let coin = OutPoint { txid: info.txid, index: output.n };
         part.label = labels.of_output(height, Some(coin), &output.lock).cloned();
+
+        let commitment = FilterCommitment::of_output(&Output { value: output.value, lock: output.lock });
+        part.is_commitment = is_coinbase(info) && commitment.is_some();
     }
     Ok(parts)
+}
+
+fn is_coinbase(info: &TransactionInfo) -> bool {
+    matches!(info.vin[..], [InputInfo::Coinbase { .. }])
 }
 
 /// Whether a confirmed coin is unspent. Light mode knows that only of the wallet's own.
@@ -291,6 +303,7 @@ fn part(wallet: &mut Wallet, owners: &Owners, output: &OutputInfo) -> Result<Par
         policy: state.policies.get(&output.lock).map(|known| known.name.clone()),
         name: owners.of(&output.lock).cloned(),
         change: wallet.is_change(&output.lock),
+        is_commitment: false,
         state: None,
         height: None,
     })
@@ -372,6 +385,9 @@ impl ShownTransaction {
             Some(CoinState::Spent).filter(|_| !self.lost || (self.replaced_by.is_some() && self.inputs.len() == 1));
         let input = |part: &Part| row(part, spent, false, part.height.map(|height| format!("from block {height}")));
         let output = |part: &Part| {
+            if part.is_commitment {
+                return Row::commitment(part.value);
+            }
             let word = part.state.map(|state| match state {
                 CoinState::Unspent => "unspent (a UTXO)",
                 CoinState::Spent => "spent",
@@ -383,14 +399,14 @@ impl ShownTransaction {
         };
         let rate = |fee| FeeRate::of(fee, usize::try_from(self.size).unwrap_or(usize::MAX));
         let origin = match self.inputs[..] {
-            [] if self.is_coinbase => "No inputs: a coinbase makes new money",
-            [] => "The inputs are unknown",
-            _ => "",
+            [] if self.is_coinbase => coinbase_remark(self.height),
+            [] => "The inputs are unknown".to_owned(),
+            _ => String::new(),
         };
         Flow {
             inputs: self.inputs.iter().map(input).collect(),
             outputs: self.outputs.iter().map(output).collect(),
-            remarks: [origin, ""],
+            remarks: [origin, String::new()],
             fee: self.fee.map(|fee| (fee, vec![format!("fee: {} bytes at {}", self.size, rate(fee))])),
         }
     }

@@ -5,7 +5,7 @@ use tally_primitives::address::Address;
 use tally_primitives::clocks::BlockTime;
 use tally_primitives::conflict::Outcome;
 use tally_primitives::date;
-use tally_primitives::flow::{CoinState, Role};
+use tally_primitives::flow::{CoinState, Role, is_commitment};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Input, OutPoint};
@@ -16,7 +16,7 @@ use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 use super::source::Source;
 use super::{Result, ShowError, Shown, short, way};
 use crate::ledger::{readable, saturating_sum};
-use crate::program::flow::{Flow, Row, counted};
+use crate::program::flow::{Flow, Row, coinbase_remark, counted};
 use crate::program::outbid::find_outbid;
 
 pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
@@ -110,18 +110,21 @@ impl Picture<'_> {
         let transaction = &self.fate.transaction;
         let inputs = transaction.inputs.iter().zip(self.fate.spent.iter().flatten());
         let origin = match self.fate.spent {
-            Some(_) => "",
-            None if transaction.is_coinbase() => "No inputs: a coinbase makes new money",
-            None => "The inputs are unknown",
+            Some(_) => String::new(),
+            None if transaction.is_coinbase() => coinbase_remark(Some(self.fate.place.height())),
+            None => "The inputs are unknown".to_owned(),
         };
 
         let (drawn, pile) = self.fate.drawn_outputs(None);
+        let commitments =
+            transaction.outputs.iter().enumerate().filter(|(index, _)| is_commitment(transaction, *index));
+        let commitments = commitments.map(|(_, output)| Row::commitment(output.value));
         let pile = pile.map(|pile| Row { value: pile.value, text: counted(pile.count, "more coin"), ..Row::default() });
         let size = transaction.encoded_size();
         Flow {
             inputs: inputs.map(|(input, coin)| self.input(input, coin)).collect(),
-            outputs: drawn.into_iter().map(|index| self.output(index)).chain(pile).collect(),
-            remarks: [origin, ""],
+            outputs: drawn.into_iter().map(|index| self.output(index)).chain(pile).chain(commitments).collect(),
+            remarks: [origin, String::new()],
             fee: self.fee().map(|fee| (fee, vec![format!("fee: {size} bytes at {}", FeeRate::of(fee, size))])),
         }
     }
@@ -175,7 +178,8 @@ impl Picture<'_> {
             Some(SpendStatus::Unspent) => (CoinState::Unspent, "unspent (a UTXO)".to_owned()),
             _ if is_replaced => (CoinState::Lost, "replaced".to_owned()),
             _ if self.fate.place.is_lost() => (CoinState::Lost, "lost".to_owned()),
-            _ => (CoinState::Lost, "a commitment to filters, not a coin".to_owned()),
+            _ if is_commitment(&self.fate.transaction, index) => (CoinState::Lost, Row::commitment(Amount::ZERO).text),
+            _ => (CoinState::Lost, "not a coin, according to the node".to_owned()),
         }
     }
 

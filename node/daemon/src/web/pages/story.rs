@@ -67,7 +67,11 @@ impl Story<'_> {
                 picture: Some(drawing::cube("block", &height.to_string())),
                 value,
                 is_lost: self.fate.place.is_lost(),
-                lines: [html! { "New money and fees" }, html! { (value) }, html! { "of block " (height) }],
+                lines: [
+                    html! { (flow::coinbase_source(Some(height))) },
+                    html! { (value) },
+                    html! { "of block " (height) },
+                ],
                 link: self.fate.place.block().map(|block| format!("/block/{block}")),
             };
             return Side { title: "No inputs".to_owned(), remark: "no coin is spent".to_owned(), rows: vec![row] };

@@ -308,7 +308,7 @@ impl OutputRow {
             tr {
                 td.number { (self.index) }
                 td {
-                    @if self.is_filter_commitment { "commits to the filters of the blocks below" }
+                    @if self.is_filter_commitment { (flow::COMMITMENT_TEXT) }
                     @else { (parts::address(&self.address)) }
                 }
                 td.number { (self.value) }
