@@ -49,6 +49,8 @@ pub enum WalletEvent {
     /// An earlier version has labelled the address that it showed to all payers. This lasts until the address is paid,
     /// or the owner labels another one.
     AddressHasLabel,
+    /// The wallet file does not know that this address was given out.
+    AddressNotSaved(FileError),
     /// A wallet that is restored from the recovery phrase would not find this address.
     AddressBeyondGap,
     /// The same for the policy key with this index.
@@ -85,6 +87,11 @@ pub enum PaymentEvent {
         txid: Txid,
         obstacle: Obstacle,
     },
+    /// The node lacked the transaction, and has accepted it. This makes no doubt.
+    SentAgain {
+        txid: Txid,
+        order: OrderId,
+    },
     /// Nobody can say whether a node has the transaction.
     Unanswered {
         txid: Txid,
@@ -115,9 +122,14 @@ pub enum Loss {
     LeftMempool,
     /// Neither the node nor the wallet file has this merge any more.
     LeftChain,
-    /// The wallet has signed or seen this transaction of its own, which would cancel it.
+    /// The wallet has signed or seen this transaction of its own, which would cancel it or pays the same. The node
+    /// lacks that one too.
     OnHold {
         rival: Txid,
+    },
+    /// This later transaction of the wallet pays a recipient the same amount.
+    PaidOtherwise {
+        by: Txid,
     },
     /// It spends from a transaction that the wallet does not send again.
     ParentWithheld,

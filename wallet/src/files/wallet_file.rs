@@ -218,11 +218,14 @@ impl WalletFile {
         self.current_address
     }
 
-    /// Marks this address as given out. Like [`WalletFile::remember`], it writes the file only if it can.
-    pub fn remember_current_address(&mut self, index: u32) {
-        self.postpone(&ChangeSet::revealed(Keychain::Receive, index.saturating_add(1)));
+    /// Marks this address as given out, without waiting for other processes. Fails if the file lacks that mark
+    /// afterwards; the state in memory has it anyway.
+    pub fn remember_current_address(&mut self, index: u32) -> Result<(), FileError> {
+        let is_new = self.postpone(&ChangeSet::revealed(Keychain::Receive, index.saturating_add(1)));
         self.is_ahead |= self.current_address.replace(index) != Some(index);
-        let _ = self.try_lock().and_then(|lock| self.write_over_newest(&lock));
+
+        let written = self.try_lock().and_then(|lock| self.write_over_newest(&lock));
+        if is_new { written } else { Ok(()) }
     }
 
     /// From here on, the state has the payments of this network only. The file keeps those of others.

@@ -63,6 +63,10 @@ impl EventPrinter {
                  wallet restored from the recovery phrase does not look; `{} address --new` shows one anyway",
                 self.command
             )),
+            WalletEvent::AddressNotSaved(error) => self.notices.warning(format_args!(
+                "the wallet cannot store that it has shown this address, and may give it to another payer too: \
+                 {error}. Repeat this command before you give it out"
+            )),
             WalletEvent::AddressBeyondGap => self.notices.warning(format_args!(
                 "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
                  would not look this far until one of them is paid"
@@ -80,6 +84,9 @@ impl EventPrinter {
             PaymentEvent::Arrived { txid, amount, after } => self.print_arrival(txid, amount, after),
             PaymentEvent::Gone { txid, cause, outcome } => self.print_loss(txid, cause, outcome),
             PaymentEvent::Unsent { txid, obstacle } => self.notices.warning(self.unsent_text(txid, obstacle)),
+            PaymentEvent::SentAgain { txid, order } => self.notices.note(format_args!(
+                "the node lacked your transaction {txid} of order {order}, so the wallet has sent it again"
+            )),
             PaymentEvent::Unanswered { txid } => self.notices.warning(format_args!(
                 "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node \
                  has it"
@@ -116,7 +123,12 @@ impl EventPrinter {
             Loss::LeftMempool => "has left the mempool".to_owned(),
             Loss::LeftChain => "has left the chain".to_owned(),
             Loss::OnHold { rival } => {
-                format!("is not sent again, because another transaction of yours, {rival}, would cancel it")
+                format!("is not sent again, because another transaction of yours, {rival}, may take its place")
+            }
+            Loss::PaidOtherwise { by } => {
+                format!(
+                    "is not sent again, because a later transaction of yours, {by}, pays a recipient the same amount"
+                )
             }
             Loss::ParentWithheld => {
                 "is lost: it spends from a transaction that this wallet does not send again".to_owned()
@@ -141,6 +153,9 @@ impl EventPrinter {
             Outcome::Unpaid { order, amount, partial, may_confirm, advice } => {
                 let missing = match (partial, amount) {
                     (Some(difference), _) => format!("{}. Order {order} is not paid", difference_text(difference)),
+                    _ if matches!(cause, Loss::PaidOtherwise { .. }) => {
+                        format!(". The earlier one pays {amount} TALLY in all")
+                    }
                     (None, Amount::ZERO) => ". It has not arrived".to_owned(),
                     (None, amount) => format!(". {amount} TALLY have not arrived"),
                 };

@@ -170,7 +170,7 @@ fn payments_lost_with_a_replaced_one_are_named() {
         let replace = ["--wallet", "alice", "--json", command, txid(&first), "--fee-rate", "20", "--yes"];
         let outcome = home.run(&replace);
         let warning = format!("warning: your payment {} spends from {}", txid(&second), txid(&first));
-        assert!(outcome.stderr.starts_with(&warning) && !outcome.stderr.contains(txid(&third)), "{outcome:?}");
+        assert!(outcome.stderr.contains(&warning) && !outcome.stderr.contains(txid(&third)), "{outcome:?}");
         assert_eq!(outcome.json()["drops"], serde_json::json!([txid(&second)]));
         assert_eq!(waiting(&node), [txid(&outcome.json())]);
         node.ledger().calls.clear();

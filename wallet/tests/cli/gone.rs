@@ -5,6 +5,7 @@ use tally_primitives::encode::decode_hex;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 
 use super::run::{Home, Outcome, two_wallets};
+use crate::contracts::resending::assert_only_sent_again;
 
 const TALLY: u64 = 100_000_000;
 
@@ -92,7 +93,7 @@ fn a_payment_from_a_policy_is_sent_again() {
         let sent = run(&home, "alice", &["send", &bob, "1", "--from", policy, "--yes"]);
         assert_eq!(node.ledger().mempool.len(), 1, "{policy}");
         node.forget();
-        assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
+        assert_only_sent_again(&run(&home, "alice", &["balance"]).stderr);
         let waiting: Vec<String> = node.ledger().mempool.keys().map(ToString::to_string).collect();
         assert_eq!(waiting, [txid(&sent)], "{policy}");
         node.mine();
@@ -140,11 +141,11 @@ fn a_replaced_payment_is_never_sent_again() {
     let waiting = || node.ledger().mempool.keys().map(ToString::to_string).collect::<Vec<String>>();
     // The node restarts, first without its mempool, then with one from before the cancellation.
     node.forget();
-    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
+    assert_only_sent_again(&run(&home, "alice", &["balance"]).stderr);
     assert_eq!(waiting(), std::slice::from_ref(&second));
     node.forget();
     node.offer(&old);
-    assert_eq!(run(&home, "alice", &["balance"]).stderr, "");
+    assert_only_sent_again(&run(&home, "alice", &["balance"]).stderr);
     assert_eq!(waiting(), [second]);
 }
 

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::fees::pay;
 use super::replacing::run_at;
+use super::resending::assert_only_sent_again;
 use super::support::{Network, Person, TALLY, alice_and_bob};
 
 const DEPTH: u32 = 3;
@@ -42,7 +43,7 @@ fn a_forgotten_merge_survives_a_reorg() {
     (0..=DEPTH).for_each(|_| network.mine_only(&[]));
     network.lose_mempool();
 
-    assert_eq!(bob.run(&["balance"]).stderr, "");
+    assert_only_sent_again(&bob.run(&["balance"]).stderr);
     network.mine(1);
     assert_eq!(bob.json(&["coins"]).as_array().unwrap().len(), 1);
 }

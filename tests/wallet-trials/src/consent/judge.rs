@@ -52,6 +52,8 @@ pub struct Bill {
     pub is_forgotten: bool,
     /// Payments from another copy of the wallet.
     pub substitutes: Vec<Txid>,
+    /// Those of them that the owner has called other payments, with `--anyway`.
+    pub overruled: Vec<Txid>,
     /// The copy of the wallet file that may retry it.
     pub retried_by: Option<u32>,
 }

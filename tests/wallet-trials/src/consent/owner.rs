@@ -355,8 +355,11 @@ impl Session {
         let is_seen = |height: usize| {
             height <= self.chain.visible_height() || known.seen_blocks.contains(&self.chain.blocks[height - 1].hash)
         };
-        let is_paid =
-            bill.sends == 1 && bill.substitutes.iter().filter_map(|txid| self.chain.height_of(txid)).any(is_seen);
+        let substitutes = bill.substitutes.iter().filter(|txid| !bill.overruled.contains(txid));
+        let is_paid = bill.sends == 1 && substitutes.filter_map(|txid| self.chain.height_of(txid)).any(is_seen);
+        if line.has("--anyway") && !line.has("--dry-run") {
+            self.judge.bills[index].overruled = bill.substitutes.clone();
+        }
 
         // A restored wallet may have learned of the payment from its node, without the limit.
         let keeps_limit = known.copy == 0 && bill.line.has("send") && !bill.has_new_limit && !line.has("--max-fee");

@@ -129,7 +129,8 @@ fn a_forgetful_node_puts_no_reported_payment_in_doubt() {
     pay(&mut world, alice, &["send", &shop(0), "1"]);
     world.forget();
     assert_eq!(world.ok(alice, &["orders", "--background"])[0]["in_doubt"], false);
-    assert_eq!(world.run(alice, &["balance"]).notices, [""; 0]);
+    let notices = world.run(alice, &["balance"]).notices;
+    assert!(matches!(&notices[..], [note] if note.ends_with("has sent it again")), "{notices:?}");
     pay(&mut world, alice, &["send", &shop(0), "1"]);
     assert_got(world, &[2]);
 }

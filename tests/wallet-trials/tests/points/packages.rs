@@ -23,7 +23,9 @@ fn parent_and_child_are_always_sent_together() {
         assert_eq!(world.waiting().len(), if fault.is_some() { 0 } else { 2 });
 
         world.forget();
-        assert_eq!(world.run(alice, &["balance"]).notices.is_empty(), fault.is_none());
+        let notices = world.run(alice, &["balance"]).notices;
+        assert_eq!(notices.iter().filter(|notice| notice.ends_with("has sent it again")).count(), 2, "{notices:?}");
+        assert_eq!(notices.len() == 2, fault.is_none(), "{notices:?}");
         assert_eq!(world.waiting().len(), 2);
         assert_got(world, &[1]);
     }

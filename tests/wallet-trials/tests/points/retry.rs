@@ -163,7 +163,8 @@ fn a_snapshot_node_leaves_no_gap_in_the_cache() {
     world.mine(3);
 
     let said = world.run_at_snapshot(alice, &["balance"]);
-    assert!(matches!(&said.notices[..], [warning] if warning.contains("began with a snapshot")), "{said:?}");
+    let [warning, note] = &said.notices[..] else { panic!("{said:?}") };
+    assert!(warning.contains("began with a snapshot") && note.ends_with("has sent it again"), "{said:?}");
     assert_eq!(said.result.unwrap()["confirmed"], 47 * TALLY - 260);
     assert_eq!(confirmed(&mut world, alice), 47 * TALLY - 260);
     assert_eq!(crate::support::entry(&mut world, alice, &paid)["confirmations"], 3);

@@ -199,7 +199,7 @@ impl Review<'_> {
         coins: &[OutPoint],
         caller: &Caller,
     ) -> Result<Step, OrderError> {
-        let equal = self.equal_orders(&request.terms);
+        let equal = self.equal_receipts(&request.terms);
         let surprise = equal.iter().find(|one| request.intent == Intent::Unstated && self.may_seem_cancelled(one));
         if let Some(&Receipt { order: Some(order), status, .. }) = surprise {
             return Err(OrderError::Ambiguous { order, status });
@@ -230,13 +230,6 @@ impl Review<'_> {
             Some(order) if order.is_cancelled && order.purpose.is_none() => Step::Sign(order.id),
             _ => Step::Begin { conflicts_with: first },
         })
-    }
-
-    /// The orders and receipts with these recipients and amounts.
-    pub(super) fn equal_orders(&self, terms: &Terms) -> Vec<Receipt> {
-        let open = self.book.orders.iter().filter(|order| order.terms.digest == terms.digest);
-        let finished = self.book.receipts.iter().filter(|receipt| receipt.digest == terms.digest);
-        open.filter_map(|order| self.receipt(order)).chain(finished.cloned()).collect()
     }
 
     fn is_max_of_other_coins(&self, earlier: &Receipt, request: &SendRequest, coins: &[OutPoint]) -> bool {

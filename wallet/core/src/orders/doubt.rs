@@ -1,7 +1,8 @@
 //! What the owner knows about each order.
 //!
 //! An order is *in doubt* only if its owner has a reason to doubt it: its `send` ended without a result, or a command has reported a setback.
-//! Only then can an equal `send` mean that order. What the wallet repairs in silence makes no doubt.
+//! Only then can an equal `send` mean that order. A payment that the wallet has sent again is not in doubt.
+//! A refused `broadcast` puts no other order in doubt, and a draft does so only once a node has it.
 //!
 //! A block may also confirm a payment that its owner has cancelled. An owner who does not know that yet expects an equal
 //! `send` to take its place, but it would pay a second time. So that `send` puts the order in doubt, and is refused
@@ -117,7 +118,7 @@ impl Review<'_> {
     }
 
     /// Whether a cancelled order is paid, and no command has said so.
-    fn has_untold_payment(&self, order: &Order) -> bool {
+    pub(super) fn has_untold_payment(&self, order: &Order) -> bool {
         order.is_cancelled && !order.is_abandoned && !order.is_payment_told && self.status(order).is_paid()
     }
 
@@ -128,14 +129,29 @@ impl Review<'_> {
         was_refused || open.is_some_and(|order| self.has_untold_payment(order))
     }
 
-    /// The stuck orders that a new one may repeat, as a second click does after the first has failed.
-    pub(super) fn orders_repeated_by(&self, request: &SendRequest) -> Vec<OrderId> {
-        if request.purpose.is_some() || request.intent == Intent::Again {
+    /// The orders that a new one with these terms may repeat, as a second click does after the first has failed. People
+    /// also repeat a `send` that has only printed a draft.
+    pub(super) fn orders_repeated_by(&self, terms: &Terms) -> Vec<OrderId> {
+        if terms.recipients.is_empty() {
             return Vec::new();
         }
 
-        let equal = self.book.orders.iter().filter(|order| order.terms.digest == request.terms.digest);
-        equal.filter(|order| self.status(order).is_setback()).map(Order::id).collect()
+        let is_unpaid = |status: Status| status.is_setback() || status == Status::Unsigned;
+        let equal = self.related(terms).equal_orders.into_iter();
+        equal.filter(|order| is_unpaid(self.status(order))).map(Order::id).collect()
+    }
+
+    /// Whether nobody has signed this order, and a repetition of its `send` was paid. The next equal `send` is then the
+    /// next payment.
+    fn is_spare_draft(&self, order: &Order) -> bool {
+        let is_paid_twin = |other: &&Order| other.may_be_same_as(order) && self.paying_attempt(other).is_some();
+        order.payments().all(Attempt::is_draft) && self.related(&order.terms).equal_orders.iter().any(is_paid_twin)
+    }
+
+    /// Whether a new order is known to be a payment of its own, and no substitute for one in doubt.
+    pub(super) fn is_distinct(&self, request: &SendRequest) -> bool {
+        let has_doubts = || self.related(&request.terms).orders.iter().any(|order| order.doubt.exists);
+        request.purpose.is_some() || request.intent != Intent::Unstated || !has_doubts()
     }
 
     /// Whether a successful `bump` or `speed-up` counts as the order's [result](super::Event::ResultPrinted). It does
@@ -187,22 +203,16 @@ impl Book {
     /// A `send` without a purpose or `--again` calls this before [`Event::OwnerLooks`](super::Event::OwnerLooks). Its
     /// own news comes too late for its owner, and a script may repeat it unchanged.
     pub fn doubt_failed_cancellations(&mut self, view: &View, terms: &Terms) {
-        for index in 0..self.orders.len() {
-            let order = &self.orders[index];
-            if order.terms.digest != terms.digest {
-                continue;
-            }
+        let review = self.review(view);
+        let mut failed = review.related(terms).equal_orders;
+        failed.retain(|order| review.is_paid_though_cancelled(order));
+        // An equal `send` means an order in doubt anyway.
+        failed.retain(|order| order.is_cancelled || !order.doubt.exists);
 
-            // An equal `send` means an order in doubt anyway.
-            let has_failed = match self.is_cancelled_elsewhere(order) {
-                true => !order.doubt.exists && self.review(view).status(order).is_paid(),
-                false => order.is_cancelled && self.review(view).has_untold_payment(order),
-            };
-            if has_failed {
-                let doubt = &mut self.orders[index].doubt;
-                doubt.begin();
-                doubt.has_cancellation_failed = true;
-            }
+        let failed: Vec<OrderId> = failed.into_iter().map(Order::id).collect();
+        for order in self.orders.iter_mut().filter(|order| failed.contains(&order.id)) {
+            order.doubt.begin();
+            order.doubt.has_cancellation_failed = true;
         }
     }
 
@@ -253,7 +263,8 @@ impl Book {
 
     /// The owner has heard of this order. After a reorg, they may hear that it is being cancelled again.
     fn note_status_told(&mut self, view: &View, id: OrderId) {
-        let is_told = self.order(id).is_ok_and(|order| order.is_cancelled && self.review(view).status(order).is_paid());
+        let cancelled = self.order(id).ok().filter(|order| order.is_cancelled || self.is_cancelled_elsewhere(order));
+        let is_told = cancelled.is_some_and(|order| self.review(view).status(order).is_paid());
         if let Ok(order) = self.order_mut(id) {
             order.is_payment_told = is_told;
         }
@@ -264,14 +275,21 @@ impl Book {
             return;
         }
         let review = self.review(view);
-        let has_setback = |id: &OrderId| self.order(*id).is_ok_and(|order| review.status(order).is_setback());
-        let doubtful = among.iter().copied().filter(has_setback).collect();
+        let orders = among.iter().filter_map(|id| self.order(*id).ok());
+        let stuck = orders.filter(|order| review.status(order).is_setback() && !review.is_spare_draft(order));
+        let doubtful = stuck.map(Order::id).collect();
         self.begin_doubts(doubtful);
     }
 
     /// The command that has signed this transaction warns about the orders that it drops. Returns them as they were.
-    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid) -> Vec<Order> {
-        let dropped: Vec<Order> = self.review(view).dropped_by(txid).into_iter().cloned().collect();
+    ///
+    /// Only a replacement reports a draft as dropped. Any other payment may take a draft's coins, which are not reserved.
+    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid, includes_drafts: bool) -> Vec<Order> {
+        let review = self.review(view);
+        let mut dropped = review.dropped_by(txid);
+        dropped.retain(|order| includes_drafts || !order.payments().next_back().is_some_and(Attempt::is_draft));
+
+        let dropped: Vec<Order> = dropped.into_iter().cloned().collect();
         self.begin_doubts(dropped.iter().map(Order::id).collect());
         dropped
     }
@@ -292,7 +310,7 @@ impl Book {
 
     /// With `--again` the owner says that they know of the equal payment.
     pub(super) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
-        let mut equal = self.review(view).equal_orders(terms);
+        let mut equal = self.review(view).equal_receipts(terms);
         equal.retain(|receipt| receipt.status.is_paid());
         for id in equal.into_iter().filter_map(|receipt| receipt.order) {
             self.end_doubt(view, id);
@@ -310,11 +328,5 @@ impl Book {
         for receipt in self.receipts.iter_mut().filter(|receipt| receipt.order == Some(id)) {
             receipt.doubt.end();
         }
-    }
-
-    /// Whether a new order is known to be a payment of its own, and no substitute for one in doubt.
-    pub(super) fn is_distinct(&self, request: &SendRequest) -> bool {
-        let is_related = |order: &Order| order.doubt.exists && order.terms.shares_recipient(&request.terms);
-        request.purpose.is_some() || request.intent != Intent::Unstated || !self.orders.iter().any(is_related)
     }
 }

@@ -3,8 +3,10 @@
 //!
 //! So a payment is *on hold* once the wallet has signed or seen a transaction of its own that takes the payment's coins
 //! and does not pay it. That may also be an accident, so the order is not cancelled: its owner retries or cancels it.
+//!
+//! A copy may also pay again, with other coins, what the node has forgotten. Then the first payment is on hold too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::conflict::{Conflict, Outcome};
@@ -15,6 +17,7 @@ use super::{Attempt, Book, Order, OrderId, Review, Status, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hold {
+    /// It takes the payment's coins, or pays the same.
     rival: Txid,
     /// Whether the rival only pays the coins back. Then an equal payment makes this one again.
     is_cancellation: bool,
@@ -49,6 +52,24 @@ impl Book {
         let payments = Vec::from_iter(self.order(id).into_iter().flat_map(Order::payments).map(|paid| paid.txid));
         if payments.iter().any(|txid| view.is_confirmed(txid)) {
             self.holds.retain(|txid, _| !payments.contains(txid));
+        }
+    }
+
+    /// Puts the unsent orders on hold for which a [substitute](Review::substitutes_for_unsent) pays the same amount.
+    #[doc(hidden)]
+    pub fn hold_paid_otherwise(&mut self, view: &View, substitutes: &BTreeMap<Txid, Transaction>) {
+        // Two unsent payments may be substitutes for each other. Once the first is on hold, the second is sent.
+        let mut first_unchecked = 0;
+        loop {
+            let review = self.review(view);
+            let mut orders = self.orders.iter().enumerate().skip(first_unchecked);
+            let found = orders.find_map(|(index, order)| Some((index, review.duplicate_of(order, substitutes)?)));
+            let Some((index, rival)) = found else { return };
+
+            for payment in self.orders[index].payments() {
+                self.holds.entry(payment.txid).or_insert(Hold { rival, is_cancellation: false, is_told: false });
+            }
+            first_unchecked = index + 1;
         }
     }
 

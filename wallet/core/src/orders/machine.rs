@@ -220,8 +220,14 @@ impl Book {
         self.note_replaced_coins(view);
 
         for transaction in facts.completed {
-            self.set_stage(&transaction.txid(), Stage::Accepted);
+            let txid = transaction.txid();
+            self.set_stage(&txid, Stage::Accepted);
             self.graph_mut().insert(transaction);
+
+            // The draft of a replacement has named the payments that it drops, and another wallet has sent it since.
+            if self.order_with(&txid).is_some_and(|order| order.attempts.len() > 1) {
+                self.doubt_dropped(view, txid, false);
+            }
         }
         for order in &mut self.orders {
             for attempt in &mut order.attempts {
@@ -273,6 +279,12 @@ impl Book {
         let waits_for_contract = matches!(signed.command, Command::Bump(_))
             && order.contract.is_some()
             && !order.payments().any(|attempt| view.has(&attempt.txid));
+
+        // The owner was asked about these, so they must not put the new attempt on hold.
+        if matches!(signed.command, Command::Retry { .. }) && !order.is_cancelled {
+            order.other_payments.extend(review.independent_substitutes(&order));
+        }
+
         let lost_before = review.untold_losses_beside(order.id);
         let stage_if_refused = order.push_attempt(&signed);
         let mut sending = Sending { stage_if_refused, lost_before, ..Sending::again(txid) };
@@ -308,12 +320,32 @@ impl Book {
         self.put(order);
         self.graph_mut().extend([signed.stored]);
         self.holds.remove(&txid);
-        sending.changed.extend(self.doubt_dropped(view, txid));
+        if signed.is_draft {
+            return Ok(vec![Effect::Store]);
+        }
 
-        if signed.is_draft || waits_for_contract {
+        self.note_dropped(view, &signed.command, &mut sending);
+        if waits_for_contract {
             return Ok(vec![Effect::Store]);
         }
         Ok(vec![Effect::Store, Effect::Send(sending)])
+    }
+
+    /// Puts the orders in doubt that a new attempt drops, and notes in `sending` how to undo that.
+    fn note_dropped(&mut self, view: &View, command: &Command, sending: &mut Sending) {
+        let is_replacement = match command {
+            Command::Bump(_) | Command::Cancel(_) => true,
+            Command::Broadcast { displaces, .. } => !displaces.is_empty(),
+            _ => !self.review(view).rivals(sending.txid).is_empty(),
+        };
+        let dropped = self.doubt_dropped(view, sending.txid, is_replacement);
+
+        if matches!(command, Command::Broadcast { .. }) {
+            // Any refusal restores these. Of two versions of an order, the older must come last.
+            sending.displaced.splice(..0, dropped);
+        } else {
+            sending.changed.extend(dropped);
+        }
     }
 
     /// A child that pays for a paused parent (CPFP) leaves together with it. Returns their orders as they were.
@@ -339,6 +371,7 @@ impl Book {
         let new = |terms: &Terms| Order {
             options: Some(Options::of(transaction)),
             height: Some(signed.tip),
+            may_repeat: self.review(view).orders_repeated_by(terms),
             ..self.new_order(terms.clone())
         };
         let joined_or_new = |terms| {
@@ -351,11 +384,14 @@ impl Book {
                 // Without change, an equal draft is the very same transaction.
                 Some(drafted) if signed.is_draft && drafted.purpose == wish.purpose => drafted.clone(),
                 _ => {
-                    let purpose = wish.purpose.clone();
-                    let is_distinct = self.is_distinct(wish);
-                    let may_repeat = self.review(view).orders_repeated_by(wish);
-                    Order { purpose, is_distinct, may_repeat, conflicts_with: *conflicts_with, ..new(&wish.terms) }
-                        .asked_for(wish)
+                    let mut order = new(&wish.terms).asked_for(wish);
+                    order.purpose = wish.purpose.clone();
+                    order.is_distinct = self.review(view).is_distinct(wish);
+                    order.conflicts_with = *conflicts_with;
+                    if wish.purpose.is_some() || wish.intent == Intent::Again {
+                        order.may_repeat.clear();
+                    }
+                    order
                 }
             },
             Command::Retry { order, wish } => self.order(*order)?.clone().asked_for(wish),

@@ -14,13 +14,14 @@
 //! | `terms.rs` | does a transaction pay what the owner wants? |
 //! | `graph.rs` | when do two transactions conflict? |
 //! | `review.rs` | what is the status of an order, and what must be sent again? |
+//! | `related.rs` | which other orders and transactions pay these recipients? |
 //! | `doubt.rs` | what does the owner know about it? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
 //! | `reference.rs` | how does advice name an order? |
 //! | `agreement.rs` | which coins may another attempt spend? |
 //! | `substitutes.rs` | has the owner paid in another way? |
-//! | `holds.rs` | has a co-signer or a copy of the wallet cancelled it? |
-//! | `remakes.rs` | which cancelled payments does a new one replace? |
+//! | `holds.rs` | has a co-signer or a copy of the wallet cancelled or paid it? |
+//! | `remakes.rs` | which cancelled payments does a new one replace, and which may confirm beside it? |
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
@@ -37,6 +38,7 @@ mod holds;
 mod machine;
 mod receipts;
 mod reference;
+mod related;
 mod remakes;
 mod review;
 mod substitutes;
@@ -131,12 +133,13 @@ pub struct Order {
     /// Further orders of that kind.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     also_conflicts_with: Vec<OrderId>,
-    /// The equal orders that needed `retry` when this one began. The owner may have meant one payment.
+    /// The equal orders that needed `retry` or a signature when this one began. The owner may have meant one payment.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     may_repeat: Vec<OrderId>,
     /// Whether the order is known to be no substitute for an earlier one.
     is_distinct: bool,
-    /// Transactions of finished orders that pay the same recipients for something else.
+    /// Transactions that pay the same recipients for something else: those of finished orders, and those that the
+    /// owner has overruled with `retry --anyway`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     other_payments: Vec<Txid>,
 }
@@ -306,9 +309,13 @@ impl Order {
     fn differs_from(&self, other: &Order) -> bool {
         self.id != other.id
             && !other.replaces(self)
-            && !self.may_repeat.contains(&other.id)
-            && !other.may_repeat.contains(&self.id)
+            && !self.may_be_same_as(other)
             && (self.id < other.id || self.is_distinct || self.purpose.is_some())
+    }
+
+    /// Whether one of the two [may repeat](Order::may_repeat) the other.
+    fn may_be_same_as(&self, other: &Order) -> bool {
+        self.may_repeat.contains(&other.id) || other.may_repeat.contains(&self.id)
     }
 }
 

@@ -5,13 +5,17 @@
 //! the rule without a question. A policy can spend the coin of a cancellation only once that is confirmed. For a second
 //! payment, the owner first abandons the cancelling order, or retries the confirmed one.
 //!
+//! A payment with other amounts, or a second one, need not conflict. Its command only warns about the cancelled orders
+//! to the same recipients.
+//!
 //! `abandoned` is a status of its own, because `cancelled` promises that the order cannot confirm, and `cancelling`
 //! that equal payments conflict with it.
 
 use tally_primitives::hash::Txid;
+use tally_primitives::transaction::OutPoint;
 
 use super::graph::inputs;
-use super::{Book, Command, Order, OrderId, Receipt, Review, Signed, Status, Terms};
+use super::{Attempt, Book, Command, Order, OrderId, Receipt, Review, Signed, Status, Terms};
 
 impl Order {
     /// The other orders whose place this one takes.
@@ -34,10 +38,16 @@ impl Review<'_> {
         }
     }
 
+    /// Whether an order is paid, although its owner may think that it is being cancelled. After the cancellation
+    /// of a co-signer or a copy, that lasts until `retry`.
+    pub(super) fn is_paid_though_cancelled(&self, order: &Order) -> bool {
+        self.has_untold_payment(order) || (self.book.is_cancelled_elsewhere(order) && self.status(order).is_paid())
+    }
+
     /// The orders that a payment with these terms makes again.
     #[doc(hidden)]
     pub fn cancelling_orders(&self, terms: &Terms) -> Vec<OrderId> {
-        let equal = self.book.orders.iter().filter(|order| order.terms.digest == terms.digest);
+        let equal = self.related(terms).equal_orders.into_iter();
         equal.filter(|order| self.is_being_cancelled(order)).map(Order::id).collect()
     }
 
@@ -46,10 +56,35 @@ impl Review<'_> {
     pub fn failed_cancellation(&self, terms: &Terms) -> Option<OrderId> {
         let has_failed = |receipt: &Receipt| {
             let open = receipt.order.and_then(|id| self.book.order(id).ok());
-            let is_cancelled = open.is_some_and(|order| self.book.is_cancelled_elsewhere(order));
-            self.may_seem_cancelled(receipt) || is_cancelled && receipt.status.is_paid()
+            self.may_seem_cancelled(receipt) || open.is_some_and(|order| self.is_paid_though_cancelled(order))
         };
-        self.equal_orders(terms).into_iter().find(has_failed)?.order
+        self.equal_receipts(terms).into_iter().find(has_failed)?.order
+    }
+
+    /// The orders that have paid any of these recipients although they were cancelled, unless a command has said so.
+    #[doc(hidden)]
+    pub fn paid_though_cancelled(&self, terms: &Terms) -> Vec<&Order> {
+        let mut orders = self.related(terms).orders;
+        orders.retain(|order| self.is_paid_though_cancelled(order) && !order.is_payment_told);
+        orders
+    }
+
+    /// The cancelled orders to any of these recipients that the next block could pay, together with a new transaction
+    /// that spends these coins.
+    #[doc(hidden)]
+    pub fn cancelling_beside(&self, terms: &Terms, coins: &[OutPoint]) -> Vec<&Order> {
+        let mut orders = self.related(terms).orders;
+        orders.retain(|order| {
+            self.is_being_cancelled(order)
+                && order.payments().any(|payment| self.fits_chain(payment))
+                && self.coins_that_exclude(order, coins).is_err()
+        });
+        orders
+    }
+
+    /// Whether no block has a transaction that conflicts with this attempt.
+    fn fits_chain(&self, attempt: &Attempt) -> bool {
+        !self.is_dead(attempt) && !self.rivals(attempt.txid).iter().any(|rival| self.view.is_confirmed(rival))
     }
 
     /// The payment that the owner has made in place of a cancelled one. `txid` is that one, or its cancellation.

@@ -5,6 +5,7 @@
 
 use core::fmt;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
@@ -186,13 +187,16 @@ pub struct Review<'a> {
     /// The chain and the mempool as the wallet wants them: the view, with unsent transactions and without what they replace.
     planned: BTreeSet<Txid>,
     planned_spends: Spends,
+    /// The index in the book of each attempt's order.
+    order_indexes: OnceLock<BTreeMap<Txid, usize>>,
 }
 
 impl Book {
     pub fn review<'a>(&'a self, view: &'a View) -> Review<'a> {
         let present = view.contested_spends(&self.graph);
         let planned = view.places.keys().copied().collect();
-        let mut review = Review { book: self, view, planned_spends: present.clone(), present, planned };
+        let planned_spends = present.clone();
+        let mut review = Review { book: self, view, present, planned, planned_spends, order_indexes: OnceLock::new() };
         if self.attempts().all(|attempt| view.has(&attempt.txid)) {
             return review;
         }
@@ -291,6 +295,15 @@ impl<'a> Review<'a> {
         self.planned.extend(new);
         self.planned_spends.extend(spends);
         true
+    }
+
+    /// [`Book::order_with`] for many questions. After a node's restart, each of a busy wallet's orders asks about all others.
+    pub(super) fn order_with(&self, txid: &Txid) -> Option<&'a Order> {
+        let indexes = self.order_indexes.get_or_init(|| {
+            let orders = self.book.orders.iter().enumerate();
+            orders.flat_map(|(index, order)| order.attempts.iter().map(move |attempt| (attempt.txid, index))).collect()
+        });
+        indexes.get(txid).map(|index| &self.book.orders[*index])
     }
 
     fn lacks_coin(&self, spends: &Spends) -> bool {

@@ -5,17 +5,21 @@
 //!
 //! A substitute spends a coin of the wallet or of its policies, and pays one of the order's recipients. It is also
 //! *later*: the wallet did not know it when the order began, and its block was not final then. An equal payment without
-//! a purpose or `--again` counts if it was made while the order needed `retry`.
+//! a purpose or `--again` counts if it was made while the order needed `retry` or a signature, and then each of the two
+//! counts for the other.
 //!
-//! A substitute stops `retry`, and also `bump` and `speed-up` of a paused order. A blind spot never stops a new order,
-//! `bump`, `cancel`, or sending a transaction again. Blocks that neither the wallet nor its node has seen stay unknown.
+//! A substitute stops `retry`, and also `bump` and `speed-up` of a paused order. If it pays a recipient the same amount,
+//! the wallet does not send the order's payment again by itself either. A blind spot never stops a new order, `bump`,
+//! `cancel`, or sending a transaction again. Blocks that neither the wallet nor its node has seen stay unknown.
 
 use core::fmt;
+use std::collections::BTreeMap;
 
 use tally_primitives::hash::Txid;
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use super::{Book, Order, OwnPayment, Place, Review};
+use super::{Book, Order, OwnPayment, Place, Review, Status};
 
 /// Something that a view cannot show.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,12 +59,65 @@ impl fmt::Display for BlindSpot {
 impl Review<'_> {
     /// A transaction with which the owner may have paid an order in another way.
     pub fn substitute(&self, order: &Order) -> Option<Txid> {
-        let pays_recipient = |payment: &&OwnPayment| {
-            payment.payees.as_ref().is_none_or(|payees| payees.iter().any(|lock| order.terms.pays(lock)))
-        };
-        let found =
-            self.view.own_payments.iter().filter(pays_recipient).find(|payment| self.may_substitute(order, payment));
-        found.map(|payment| payment.txid).or_else(|| self.partial_payment(order))
+        self.later_payments(order).first().copied().or_else(|| self.partial_payment(order))
+    }
+
+    /// The wallet's later transactions that pay a recipient of this order, and are not known to be other payments.
+    fn later_payments(&self, order: &Order) -> Vec<Txid> {
+        // A view also lists unsent payments, which may have gone on hold since.
+        let is_withheld =
+            |txid: &Txid| self.book.graph.contains(txid) && !self.view.has(txid) && !self.is_planned(txid);
+
+        let related = self.related(&order.terms).transactions.into_iter();
+        let later = related.filter(|payment| self.may_substitute(order, payment)).map(|payment| payment.txid);
+        later.filter(|txid| !is_withheld(txid)).collect()
+    }
+
+    /// The substitutes that can confirm together with the order's payments, and without them.
+    pub(super) fn independent_substitutes(&self, order: &Order) -> Vec<Txid> {
+        let graph = &self.book.graph;
+        let rivals: Vec<Txid> = order.payments().flat_map(|payment| self.rivals(payment.txid)).collect();
+
+        let mut substitutes = self.later_payments(order);
+        substitutes.retain(|txid| {
+            let lineage = graph.lineage(&[*txid], &|_| false);
+            !lineage.iter().any(|ancestor| rivals.contains(ancestor) || order.attempt(ancestor).is_some())
+        });
+        substitutes
+    }
+
+    /// The transactions that may keep the wallet from sending an order again. A view has their recipients, but not
+    /// their amounts. So [`Book::hold_paid_otherwise`] needs them whole.
+    #[doc(hidden)]
+    pub fn substitutes_for_unsent(&self, order: &Order) -> Vec<Txid> {
+        // A contract decides about its funding.
+        if self.view.own_payments.is_empty() || order.contract.is_some() || self.status(order) != Status::Unsent {
+            return Vec::new();
+        }
+
+        // If the owner has made a payment while a node had this one, sending it again only restores what they had.
+        let mut substitutes = self.independent_substitutes(order);
+        substitutes.retain(|txid| !self.order_with(txid).is_some_and(|other| self.began_beside(other, order)));
+        substitutes
+    }
+
+    /// Whether a node had a payment of `old` when the order `new` began.
+    fn began_beside(&self, new: &Order, old: &Order) -> bool {
+        let mut later_orders = old.payments().filter_map(|payment| self.book.earlier_payments.get(&payment.txid));
+        later_orders.any(|orders| orders.contains(&new.id))
+    }
+
+    /// One of these `transactions` that may have taken the place of an unsent payment: it pays a recipient the same amount.
+    pub(super) fn duplicate_of(&self, order: &Order, transactions: &BTreeMap<Txid, Transaction>) -> Option<Txid> {
+        let mut substitutes = self.substitutes_for_unsent(order);
+        substitutes.retain(|txid| transactions.get(txid).is_some_and(|other| self.pays_same_amount(order, other)));
+        substitutes.first().copied()
+    }
+
+    fn pays_same_amount(&self, order: &Order, other: &Transaction) -> bool {
+        let payments = order.payments().filter_map(|payment| self.book.graph.get(&payment.txid));
+        let mut outputs = payments.flat_map(|payment| &payment.outputs);
+        outputs.any(|output| other.outputs.contains(output) && order.terms.pays(&output.lock))
     }
 
     /// The first blind spot that may hide a substitute. None matters unless the order needs another attempt.
@@ -77,11 +134,13 @@ impl Review<'_> {
     /// part here.
     pub fn may_substitute(&self, order: &Order, payment: &OwnPayment) -> bool {
         let was_known = self.book.earlier_payments.get(&payment.txid).is_some_and(|orders| orders.contains(&order.id));
-        !was_known && !order.began_after(payment.height) && !self.is_other_payment(order, &payment.txid)
+        let is_later = !was_known && !order.began_after(payment.height);
+        let is_its_unsent_attempt = || order.attempt(&payment.txid).is_some() && !self.view.has(&payment.txid);
+        is_later && !is_its_unsent_attempt() && !self.is_other_payment(order, &payment.txid)
     }
 
     pub(super) fn is_other_payment(&self, order: &Order, txid: &Txid) -> bool {
-        order.other_payments.contains(txid) || self.book.order_with(txid).is_some_and(|other| other.differs_from(order))
+        order.other_payments.contains(txid) || self.order_with(txid).is_some_and(|other| other.differs_from(order))
     }
 }
 

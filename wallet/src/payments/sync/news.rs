@@ -36,7 +36,7 @@ pub(super) fn describe_changes(
                 let is_gone = |other: &&Attempt| changes.contains(&StatusChange::Gone(other.txid));
                 let newest = order.payments().rfind(is_gone).map_or(txid, |newest| newest.txid);
                 let outcome = outcome_of_loss(wallet, synced, &review, order, attempt, newest);
-                Some(PaymentEvent::Gone { txid, cause: cause_of_loss(synced.book(), &review, attempt), outcome })
+                Some(PaymentEvent::Gone { txid, cause: cause_of_loss(synced, &review, attempt), outcome })
             }
         }
     };
@@ -137,11 +137,17 @@ pub(super) fn unanswered_in(book: &Book, is_meant: impl Fn(&Txid) -> bool) -> Ve
     unanswered.map(|attempt| attempt.txid).filter(is_meant).map(|txid| PaymentEvent::Unanswered { txid }).collect()
 }
 
-fn cause_of_loss(book: &Book, review: &Review<'_>, attempt: &Attempt) -> Loss {
+fn cause_of_loss(synced: &SyncedState, review: &Review<'_>, attempt: &Attempt) -> Loss {
+    let book = synced.book();
     match review.fate(attempt.txid) {
         Fate::Blocked { by: Some(by) } => Loss::DoubleSpent { by },
         Fate::Held if attempt.is_withdrawn => Loss::LeftMempool,
-        Fate::Held => book.held_by(&attempt.txid).map_or(Loss::ParentWithheld, |rival| Loss::OnHold { rival }),
+        Fate::Held => match book.held_by(&attempt.txid) {
+            // If this transaction took its coins, the attempt would be blocked.
+            Some(by) if synced.view().own_payments.iter().any(|own| own.txid == by) => Loss::PaidOtherwise { by },
+            Some(rival) => Loss::OnHold { rival },
+            None => Loss::ParentWithheld,
+        },
         _ if !book.graph().contains(&attempt.txid) => Loss::LeftChain,
         _ => Loss::CoinMissing,
     }

@@ -14,7 +14,7 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
 use super::LockedState;
-use crate::events::FileEvent;
+use crate::events::{FileEvent, PaymentEvent};
 use crate::files::failpoint;
 use crate::ledger::{ChangeSet, OwnedCoin};
 use crate::orders::{
@@ -238,6 +238,7 @@ impl LockedState {
                 refusals.insert(*txid, error);
             }
         }
+        wallet.events.emit_all(self.describe_resent(txids, &refusals));
 
         if refusals.len() < txids.len() {
             self.rescan(wallet, nodes)?;
@@ -249,6 +250,18 @@ impl LockedState {
             }
         }
         Ok(refusals)
+    }
+
+    /// An event for each attempt that a node has accepted: alone, or in a package with its child.
+    fn describe_resent(&self, txids: &[Txid], refusals: &Refusals) -> Vec<PaymentEvent> {
+        let alone = txids.iter().copied().filter(|txid| !refusals.contains_key(txid));
+        let parents = alone.clone().flat_map(|child| self.book.graph().inputs(&child)).map(|coin| coin.txid);
+        let accepted: BTreeSet<Txid> = alone.chain(parents).collect();
+
+        let resent = txids.iter().copied().filter(|txid| accepted.contains(txid));
+        resent
+            .filter_map(|txid| Some(PaymentEvent::SentAgain { txid, order: self.book.order_with(&txid)?.id() }))
+            .collect()
     }
 
     /// Gives a node a transaction that the wallet file has: a new attempt, or one that a sync sends again.

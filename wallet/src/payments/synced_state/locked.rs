@@ -70,7 +70,7 @@ impl LockedState {
         let snapshot = wallet.scan_again(nodes)?;
         let synced = observe(wallet, nodes, snapshot)?;
 
-        self.synced = SyncedState { earlier_doubts: mem::take(&mut self.synced.earlier_doubts), ..synced };
+        self.synced = SyncedState { earlier_book: mem::take(&mut self.synced.earlier_book), ..synced };
         Ok(())
     }
 

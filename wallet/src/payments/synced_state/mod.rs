@@ -3,7 +3,7 @@
 //! | file | what |
 //! |---|---|
 //! | `observe` | makes the value: asks where the transactions of the orders are |
-//! | `substitutes` | the last step of that: has the owner paid a stuck order in another way? |
+//! | `substitutes` | the last step of that: has the owner paid a stuck or unsent order in another way? |
 //! | `ancestors` | fetches the ancestors of a new transaction |
 //! | `merges` | which large transactions the book need not keep |
 //! | `locked` | [`LockedState`]: the same value with the wallet's lock, which can change and store the orders |
@@ -38,7 +38,7 @@ pub struct SyncedState {
     book: Book,
     view: View,
     blind_spots: Vec<BlindSpot>,
-    earlier_doubts: Vec<OrderId>,
+    earlier_book: Book,
     pub(super) foreign: ForeignHistory,
 }
 
@@ -57,9 +57,9 @@ impl SyncedState {
         &self.blind_spots
     }
 
-    /// The orders that were in doubt before the sync reported their status changes.
-    pub fn earlier_doubts(&self) -> &[OrderId] {
-        &self.earlier_doubts
+    /// The orders before the sync reported their status changes: what the owner knew when they typed the command.
+    pub fn earlier_book(&self) -> &Book {
+        &self.earlier_book
     }
 
     /// Derives the statuses of the orders from the book and the view.
@@ -141,7 +141,9 @@ impl SyncedState {
             return Advice::ContinueContract { command: command.to_owned() };
         }
 
-        match (review.substitute(order), review.blind_spot(order, &self.blind_spots)) {
+        // `retry` only sends an unsent payment again.
+        let substitute = review.substitute(order).filter(|_| review.status(order).needs_attempt());
+        match (substitute, review.blind_spot(order, &self.blind_spots)) {
             (Some(txid), _) => Advice::CheckSubstitute { order: order.reference(), txid },
             (None, Some(spot)) => Advice::AskAnotherNode { order: order.reference(), spot: spot.clone() },
             (None, None) => Advice::Retry { order: order.reference() },

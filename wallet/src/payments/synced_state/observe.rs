@@ -80,9 +80,10 @@ fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut 
     book.hold_double_spent(&view, &|lock| wallet.is_mine_or_policy(lock));
 
     let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
-    let earlier_doubts = book.doubts();
-    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_doubts, foreign };
+    let earlier_book = book.clone();
+    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_book, foreign };
     synced.find_own_payments(wallet, nodes)?;
+    synced.hold_paid_otherwise(nodes)?;
     Ok(synced)
 }
 

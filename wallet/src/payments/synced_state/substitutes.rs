@@ -1,12 +1,14 @@
 //! Collects what the orders need to tell whether the owner has paid in another way: the wallet's own transactions, and
 //! what the node cannot show.
 
+use std::collections::BTreeMap;
+
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 
 use super::SyncedState;
 use crate::ledger::{Record, Snapshot};
-use crate::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Terms};
+use crate::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Status, Terms};
 use crate::payments::Wallet;
 use crate::payments::lookup::fetch;
 use crate::sources::{Nodes, Result};
@@ -41,7 +43,7 @@ impl SyncedState {
         snapshot.waiting.iter().chain(recent).chain(&of_policies).filter(may_pay).map(|record| record.txid).collect()
     }
 
-    /// Adds the transactions that may have paid a stuck order to the view, or to its blind spots.
+    /// Adds the transactions that may have paid a stuck or unsent order to the view, or to its blind spots.
     pub(super) fn find_own_payments(&mut self, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<()> {
         for payment in self.later_payments(wallet, nodes)? {
             if wallet.chain.cache.details(&payment.txid).is_none()
@@ -61,14 +63,36 @@ impl SyncedState {
         Ok(())
     }
 
+    /// Call this before anything is sent again. A transaction that the node cannot show holds nothing back.
+    pub(super) fn hold_paid_otherwise(&mut self, nodes: &mut Nodes) -> Result<()> {
+        if self.view.own_payments.is_empty() {
+            return Ok(());
+        }
+
+        let review = self.review();
+        let mut substitutes = BTreeMap::new();
+        for txid in self.book.orders().iter().flat_map(|order| review.substitutes_for_unsent(order)) {
+            if !substitutes.contains_key(&txid)
+                && let Some(transaction) = self.stored_or_fetched(nodes, &txid)?
+            {
+                substitutes.insert(txid, transaction);
+            }
+        }
+        self.book.hold_paid_otherwise(&self.view, &substitutes);
+        Ok(())
+    }
+
     pub(in crate::payments) fn stored_or_fetched(&self, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>> {
         self.book.graph().get(txid).map_or_else(|| fetch(nodes, txid), |stored| Ok(Some(stored.clone())))
     }
 
-    /// The wallet's transactions that may be later than a stuck order, without their recipients.
+    /// The wallet's transactions that may be later than a stuck or unsent order, without their recipients.
     fn later_payments(&mut self, wallet: &Wallet, nodes: &mut Nodes) -> Result<Vec<OwnPayment>> {
         let review = self.book.review(&self.view);
-        let is_stuck = |order: &&Order| review.status(order).needs_attempt();
+        let is_stuck = |order: &&Order| match review.status(order) {
+            Status::Unsent => !order.terms().recipients.is_empty(),
+            status => status.needs_attempt(),
+        };
         let stuck: Vec<&Order> = self.book.orders().iter().filter(is_stuck).collect();
         if stuck.is_empty() {
             return Ok(Vec::new());

@@ -112,7 +112,9 @@ impl Wallet {
             self.events.emit(WalletEvent::AddressReused);
             return self.address_at(self.path_to_reuse(Keychain::Receive));
         };
-        self.file.remember_current_address(path.index);
+        if let Err(error) = self.file.remember_current_address(path.index) {
+            self.events.emit(WalletEvent::AddressNotSaved(error));
+        }
         self.address_at(path)
     }
 

@@ -11,7 +11,8 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
 
 use super::paying::warn_of_drops;
-use crate::orders::{Answer, Command, Fate, Terms};
+use super::warnings::NewTransaction;
+use crate::orders::{Answer, Command, Fate};
 use crate::payments::removal::Removal;
 use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids};
 use crate::program::{Context, Result};
@@ -85,7 +86,12 @@ fn send_own(
     let command = Command::Broadcast { terms: terms.clone(), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
     warn_of_drops(context, synced, &removal, &replaced)?;
-    warn_of_cancelling(context, synced, &terms, &Vec::from_iter(coins))?;
+
+    // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
+    let new = NewTransaction { order: Some(outgoing.order), terms: &terms, coins: &Vec::from_iter(coins) };
+    for warning in new.cancelled_orders(synced) {
+        context.notices.warning(warning);
+    }
 
     synced.send_out(online, outgoing).map_err(|error| explain_refusal(error, synced, txid, replacement))?;
     note_replaced(context, transaction, &replaced);
@@ -103,23 +109,6 @@ fn explain_refusal(error: WalletError, synced: &SyncedState, txid: Txid, replace
         return WalletError::TooLate(WaitingError::Confirmed { txid: original });
     }
     error
-}
-
-/// A transaction that was made earlier, or by another signer, need not conflict with an equal one that was cancelled.
-fn warn_of_cancelling(context: &Context, synced: &SyncedState, terms: &Terms, coins: &[OutPoint]) -> Result<()> {
-    if terms.recipients.is_empty() {
-        return Ok(());
-    }
-
-    let review = synced.review();
-    for id in review.cancelling_orders(terms) {
-        if review.coins_that_exclude(synced.book().order(id)?, coins).is_err() {
-            context
-                .notices
-                .warning(format_args!("order {id} pays the same and is being cancelled, but both may confirm"));
-        }
-    }
-    Ok(())
 }
 
 /// Sends a transaction that belongs to no order.
@@ -210,7 +199,7 @@ fn find_replaced(
         let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
         found.extend(coins.filter_map(|coin| coin.spent_by));
         found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
-        found.extend(payments_on_hold(synced, transaction.txid()));
+        found.extend(payments_on_hold(synced, transaction.txid(), &spent));
     }
 
     let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
@@ -220,13 +209,15 @@ fn find_replaced(
     Ok(found.into_iter().collect())
 }
 
-fn payments_on_hold(synced: &SyncedState, rival: Txid) -> Vec<Txid> {
+/// Not those that `rival` only repeats with other coins.
+fn payments_on_hold(synced: &SyncedState, rival: Txid, spent: &BTreeSet<OutPoint>) -> Vec<Txid> {
     let book = synced.book();
     let review = synced.review();
 
     let wanted = book.orders().iter().filter(|order| !order.is_cancelled());
     let newest = wanted.filter_map(|order| order.payments().last()).map(|attempt| attempt.txid);
-    newest.filter(|txid| book.held_by(txid) == Some(rival) && review.fate(*txid) == Fate::Held).collect()
+    let held = newest.filter(|txid| book.held_by(txid) == Some(rival) && review.fate(*txid) == Fate::Held);
+    held.filter(|txid| book.graph().inputs(txid).any(|coin| spent.contains(&coin))).collect()
 }
 
 /// The coins at the addresses that a transaction spends from. Light mode finds none: it looks at the wallet's own addresses only.

@@ -31,6 +31,7 @@ pub mod send;
 pub mod swap;
 pub mod sweep;
 pub mod transaction;
+mod warnings;
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};

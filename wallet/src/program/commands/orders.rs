@@ -28,7 +28,7 @@ Statuses:
   pending     the mempool has it
   unsent      the node lacks it, and the wallet sends it again
   unsigned    somebody else must sign it
-  paused      a node has refused it, or a signer or copy has cancelled it; it may still confirm
+  paused      a node has refused it, or a signer or copy has cancelled or paid it; it may still confirm
   blocked     another transaction has its coins, or they are missing; it may still confirm
   failed      it cannot confirm
   cancelling  you have cancelled it; it may still confirm

@@ -16,6 +16,7 @@ use tally_process::tally::typed;
 
 use super::finished::{Replacement, send_foreign, send_from};
 use super::paying::fee_parts;
+use super::warnings::NewTransaction;
 use super::{Printed, sent_in};
 use crate::files::replace::{check_place, read_secret, write_atomically};
 use crate::files::wallet_file::{Closed, FileError};
@@ -24,10 +25,10 @@ use crate::keys::words::without_margins;
 use crate::ledger::OwnedCoin;
 use crate::orders::Terms;
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
-use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
+use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Payment, Recipient, Request, SendAmount};
 use crate::payments::planner::Planner;
-use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, SyncOptions, Wallet, WalletError, note_signature};
+use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Price, PricedPayment, Pricing};
+use crate::payments::{Funds, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, note_signature};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
 use crate::program::formats::{self, first_line};
 use crate::program::options::{parse_rate, parse_send_amount};
@@ -308,7 +309,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let limit = FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE));
     let memo = options.memo.clone().unwrap_or_default().into_bytes();
     let request = Request {
-        recipients: terms.recipients,
+        recipients: terms.recipients.clone(),
         memo: memo.clone(),
         input_size,
         ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
@@ -324,9 +325,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
 
     warn_if_held_back(context, &mut nodes, &priced);
     let PricedPayment { payment, price } = priced;
-    if price.fee_for_parents() > Amount::ZERO {
-        context.notices.note(format_args!("the fee is for {}", fee_parts(&payment, &price).join(", ")));
-    }
+    explain_payment(context, &synced, &terms, &payment, &price);
 
     let input = |coin: &OwnedCoin| {
         let policy = if options.from.is_some() { change_policy.clone() } else { wallet.account.policy(coin.path)? };
@@ -335,6 +334,19 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let inputs = payment.spent.iter().map(input).collect::<Result<_, WalletError>>()?;
     let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, memo)?;
     Written::save(context, &mut wallet, partial, Some(height), &options.output)
+}
+
+/// Says what the signers cannot see in the transaction.
+fn explain_payment(context: &Context, synced: &SyncedState, terms: &Terms, payment: &Payment, price: &Price) {
+    if price.fee_for_parents() > Amount::ZERO {
+        context.notices.note(format_args!("the fee is for {}", fee_parts(payment, price).join(", ")));
+    }
+
+    let coins = Vec::from_iter(payment.spent.iter().map(|coin| coin.outpoint));
+    let new = NewTransaction { order: None, terms, coins: &coins };
+    for warning in [new.cancelled_orders(synced), new.drafts_with_its_coins(synced, &[])].concat() {
+        context.notices.warning(warning);
+    }
 }
 
 fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Result<Terms> {

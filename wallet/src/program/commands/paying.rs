@@ -14,6 +14,7 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
+use super::warnings::NewTransaction;
 use super::{Printed, Reported, sent_in};
 use crate::ledger::{ChangeSet, Label, OwnedCoin};
 use crate::orders::{Circumstances, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
@@ -157,6 +158,7 @@ impl<'a> Session<'a> {
         let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &coins), |old| vec![old]);
         let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
 
+        let is_from_send = matches!(draft.command, Command::Begin { .. } | Command::Retry { .. });
         let attempt = Signed::new(draft.command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
         let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, draft.circumstances)?;
@@ -173,9 +175,38 @@ impl<'a> Session<'a> {
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
-        let result =
+        let mut result =
             Sent { left, replaces, drops, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
+        if is_from_send {
+            self.show_warnings(self.warnings(outgoing.order, &Vec::from_iter(coins), &result.drops)?, &mut result);
+        }
         Ok(SignedPayment { outgoing, result, partial, question, earlier: replaces.or(draft.earlier), removal })
+    }
+
+    /// The warnings about the new attempt of an order, which spends these coins and `drops` other payments.
+    fn warnings(&self, order: OrderId, coins: &[OutPoint], drops: &[Txid]) -> Result<Vec<String>> {
+        let new = NewTransaction { order: Some(order), terms: self.synced.book().order(order)?.terms(), coins };
+
+        let mut warnings = new.repeated_addresses(&self.online.wallet, &self.context.readable_names());
+        warnings.extend(new.cancelled_orders(&self.synced));
+        warnings.extend(new.drafts_with_its_coins(&self.synced, drops));
+        Ok(warnings)
+    }
+
+    /// Whether the owner will see a question. A wallet that only watches signs nothing and sends nothing.
+    fn asks_about(&self, result: &Sent) -> bool {
+        !self.consent.yes && !self.consent.dry_run && (result.signed || result.missing.is_some())
+    }
+
+    /// A long table would push a warning off the screen, so it stands directly above the question.
+    fn show_warnings(&self, warnings: Vec<String>, result: &mut Sent) {
+        for warning in warnings {
+            if self.asks_about(result) {
+                result.summary.push_str(&format!("\nwarning: {warning}"));
+            } else {
+                self.context.notices.warning(warning);
+            }
+        }
     }
 
     /// Shows the payment, and fails unless the owner agrees or has given `--yes`. A transaction that others must sign
@@ -184,8 +215,7 @@ impl<'a> Session<'a> {
         let SignedPayment { outgoing, mut result, mut partial, question, earlier, .. } = payment;
         let needs_others = result.missing.is_some();
 
-        // A wallet that only watches signs nothing and sends nothing.
-        if !self.consent.yes && (result.signed || needs_others) {
+        if self.asks_about(&result) {
             let question = if needs_others { "Sign it for the others?" } else { question };
             agree(&self.context.notices, &mut result.summary, question, self.consent)?;
 

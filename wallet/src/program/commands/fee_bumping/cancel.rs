@@ -21,6 +21,8 @@ use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, ProgramError, Result, prompt};
 use crate::sources::Scope;
 
+const MAY_STILL_CONFIRM: &str = "the payment may still confirm, until a block has its cancellation";
+
 /// Cancels the order that has this transaction, whichever of its attempts it is.
 /// For the child of a `speed-up` that is only the child, and the payment goes on. A payment that was cancelled and made
 /// again is refused, with the new txid.
@@ -40,7 +42,7 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
 
     let txid = match choose_step(&session.online.wallet, &session.synced, typed) {
         CancelStep::Replace(txid) => txid,
-        CancelStep::Report(receipt) => return Ok(Sent::before(&session.synced, &receipt).print(context)),
+        CancelStep::Report(receipt) => return Ok(report_cancellation(&session, &receipt)),
         CancelStep::StopSending(order) => return stop_sending(&mut session, order, typed),
     };
 
@@ -92,6 +94,13 @@ fn choose_step(wallet: &Wallet, synced: &SyncedState, typed: Txid) -> CancelStep
     }
 }
 
+fn report_cancellation(session: &Session<'_>, receipt: &Receipt) -> Printed {
+    if !session.synced.view().is_confirmed(&receipt.txid) {
+        session.context.notices.note(MAY_STILL_CONFIRM);
+    }
+    Sent::before(&session.synced, receipt).print(session.context)
+}
+
 /// Plans the cancellation, and writes the summary that the owner agrees to.
 fn pay_back(session: &mut Session<'_>, order: OrderId, original: Replaceable, fee: &FeeOptions) -> Result<Draft> {
     let is_speed_up = warn_of_sped_up(session, original.payment.txid)?;
@@ -102,6 +111,10 @@ fn pay_back(session: &mut Session<'_>, order: OrderId, original: Replaceable, fe
     let priced = original.plan_cancellation(nodes, pricing, fee.limit())?;
     warn_if_held_back(session.context, nodes, &priced);
     let PricedPayment { payment, price } = priced;
+
+    if !is_speed_up {
+        session.context.notices.note(MAY_STILL_CONFIRM);
+    }
 
     let back = if original.spendable.keeps_change() { "back to the policy" } else { "to this wallet" };
     let mut summary = vec![

@@ -123,7 +123,7 @@ fn doubts_of_owner(wallet: &Wallet, synced: &SyncedState) -> Vec<OrderId> {
     let has_setback = |id| synced.book().order(id).is_ok_and(|order| synced.review().status(order).is_setback());
     let is_doubted =
         |id: &OrderId| !Waiter::is_alive(&wallet.file.path, synced.book().reference(*id)) || has_setback(*id);
-    synced.earlier_doubts().iter().copied().filter(is_doubted).collect()
+    synced.earlier_book().doubts().into_iter().filter(is_doubted).collect()
 }
 
 /// Asks before it pays an order that the owner may have paid in another way.
