@@ -59,7 +59,8 @@ fn no_advice_is_given_about_a_payment_that_is_replaced_in_the_same_look() {
     let new = world.ok(alice, &["bump", &old, "--yes"])["txid"].as_str().unwrap().to_owned();
     world.forget();
     let said = world.run(alice, &["balance"]);
-    assert!(said.notices[0].ends_with(&format!("{new}, which pays the same")), "{said:?}");
+    assert!(said.notices[0].contains(&new) && said.notices[0].ends_with("has sent it again"), "{said:?}");
+    assert!(said.notices[1].ends_with(&format!("{new}, which pays the same")), "{said:?}");
     assert!(said.notices.iter().all(|notice| !notice.contains("`wallet")), "{said:?}");
     assert_sound(world);
 }

@@ -50,7 +50,8 @@ fn a_lost_parent_is_sent_again_with_its_child() {
     let (mut world, alice, _, bob) = world();
     let (_, income, rent) = pay_the_rent(&mut world, alice, bob);
     world.reorganise(2, World::forget);
-    assert_eq!(world.run(alice, &["balance"]).notices, [""; 0]);
+    let notices = world.run(alice, &["balance"]).notices;
+    assert!(matches!(&notices[..], [note] if note.contains(&rent) && note.ends_with("sent it again")), "{notices:?}");
     assert!(is_waiting(&world, &income) && is_waiting(&world, &rent));
     assert_sound(world);
 }
