@@ -12,7 +12,7 @@ const POINTS: [char; 2] = ['.', ','];
 /// These separate only thousands.
 const GAPS: [char; 6] = [' ', '\u{a0}', '\u{2009}', '\u{202f}', '\'', '’'];
 
-/// How a table writes its amounts.
+/// The notation of a table's amounts.
 #[derive(Clone, Copy)]
 pub struct Notation {
     pub is_in_notches: bool,
@@ -28,8 +28,8 @@ pub fn read_amount(text: &str, notation: Notation) -> Result<SendAmount, String>
         return parse_send_amount(text);
     }
 
-    // Nobody writes notches with three decimals.
     let is_in_notches = if unit.is_empty() { notation.is_in_notches } else { has_word(unit, &[NOTCH]) };
+    // Nobody writes notches with three decimals.
     let may_be_thousands = notation.has_commas || is_in_notches;
     let Digits { whole, decimals } =
         split(number, may_be_thousands).map_err(|problem| format!("'{text}' {problem}"))?;

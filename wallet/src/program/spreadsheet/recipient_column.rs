@@ -54,7 +54,7 @@ fn remove_labels(candidates: &mut Vec<&Column>, names: &Names) {
         |column: &Column| column.has_known_names && column.cells.iter().all(|cell| is_known_name(cell, names));
 
     if candidates.iter().any(|column| column.has_addresses && is_bare(column.heading)) {
-        candidates.retain(|column| column.has_addresses);
+        candidates.retain(|column| column.has_addresses && !suggests_payer_or_note(column.heading));
     } else if candidates.iter().any(|column| fit_as_recipient(column) == Fit::Plain && has_only_known_names(column)) {
         candidates.retain(|column| column.has_addresses || column.has_known_names);
     }
@@ -112,10 +112,15 @@ fn is_ruled_out(column @ Column { heading, .. }: &Column) -> bool {
     if has_recipients && may_be_remark(heading) {
         return false;
     }
+    suggests_payer_or_note(heading)
+}
 
+fn suggests_payer_or_note(heading: &str) -> bool {
     // A long heading may mean either side: "paid from wallet address".
     let names_payer = has_word(heading, &[PAYER, ORIGIN]) && count_others(heading, &[PAYER, ORIGIN, POSSESSIVE]) < 3;
-    is_note || (names_payer && !heading.eq_ignore_ascii_case("received by")) || words(heading) == ["de"]
+    has_word(heading, &[NOTE])
+        || (names_payer && !heading.eq_ignore_ascii_case("received by"))
+        || words(heading) == ["de"]
 }
 
 /// Whether a word such as "from" or "note" may be a remark on the recipients' addresses.

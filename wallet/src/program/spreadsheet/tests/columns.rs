@@ -55,6 +55,8 @@ fn clear_tables_are_paid() {
         "SenderWallet,ReceiverName,amount|ALICE,bob,5",
         "received from,received by,amount|ALICE,bob,5",
         "No.,Kto,Nagroda|1,bob,5",
+        "address,note to recipient,amount|BOB,ALICE,5",
+        "to,From user wallet,amount|BOB,ALICE,5",
     ] {
         pay_bob(table).expect(table);
     }
