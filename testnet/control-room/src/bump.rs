@@ -19,7 +19,6 @@ use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Payment};
 use tally_testnet_core::refusal::Refusal;
-use tally_testnet_core::topology::home;
 
 /// The wallet's exit codes for "not enough funds" and "no node reachable".
 const NOT_ENOUGH: u8 = 3;
@@ -41,12 +40,10 @@ pub struct Bumper {
 impl Bumper {
     pub fn bump(&self, net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
         let payer = net.person(from)?;
-        let people = people::all(&net.layout, &net.settings)?;
-        let payer_index = people.iter().position(|person| person.name == payer.name).unwrap_or_default();
 
         let _turn = lock(&self.turn);
         let nodes = net.supervisor().state().nodes;
-        let own_node = home(payer_index, nodes.len());
+        let own_node = people::home_node(&net.layout, &payer.name, nodes.len());
 
         // As in the wallet, the first node that answers decides.
         for index in (own_node..nodes.len()).chain(0..own_node) {

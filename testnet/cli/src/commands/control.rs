@@ -56,7 +56,7 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
 fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
     let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
     Programs::find()
-        .map(|found| Wallet::of(&found.wallet, layout, payer).by_way_of(&nodes, 0).notices())
+        .map(|found| Wallet::of(&found.wallet, layout, payer).by_way_of_home(&nodes).notices())
         .unwrap_or_default()
 }
 

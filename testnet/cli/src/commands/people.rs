@@ -8,14 +8,13 @@ use tally_net::cleanup::{clean_up, delete_nodes, take_over_to};
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
-use tally_net::network::{self, Person, Programs, Settings, State, Wallet, rules, wallets};
+use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
 use tally_net::terminal::{print_done, print_json, print_line};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 use tally_process::shell;
 use tally_process::tally::typed;
-use tally_testnet_core::topology;
 
 use super::CommonArgs;
 
@@ -66,8 +65,8 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     };
     person.save(&layout, &args.name)?;
     // `up` will do this too, but only in its next round, and the next command may need the name and the nodes.
-    let everybody = publish_everybody(&layout)?;
-    configure_wallet(&layout, &state, &everybody, &args.name)?;
+    publish_everybody(&layout)?;
+    configure_wallet(&layout, &state, &args.name)?;
     if is_new && wallets::has_own_settings(&layout, &args.name) {
         let settings = layout.wallet_config(&args.name);
         say(&format!(
@@ -101,15 +100,15 @@ fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) ->
     Ok(Added { address, given: Amount::ZERO, is_made_here })
 }
 
-/// Tells the wallets everybody's name, and returns the people. If another command adds a person in the meantime, this
-/// one may overwrite the longer list, so it writes again until its list is complete.
-fn publish_everybody(layout: &Layout) -> Result<Vec<Person>, Error> {
+/// Tells the wallets everybody's name. If another command adds a person in the meantime, this one may overwrite the
+/// longer list, so it writes again until its list is complete.
+fn publish_everybody(layout: &Layout) -> Result<(), Error> {
     let settings = Settings::of_existing(layout)?;
     let mut published = Vec::new();
     loop {
         let everybody = people::all(layout, &settings)?;
         if everybody == published {
-            return Ok(everybody);
+            return Ok(());
         }
         people::publish_names(layout, &everybody)?;
         published = everybody;
@@ -117,10 +116,9 @@ fn publish_everybody(layout: &Layout) -> Result<Vec<Person>, Error> {
 }
 
 /// Points a person's wallet to the nodes, with the home node first that the control room shows.
-fn configure_wallet(layout: &Layout, state: &State, everybody: &[Person], name: &str) -> Result<(), Error> {
-    let index = everybody.iter().position(|person| person.name == name).unwrap_or_default();
+fn configure_wallet(layout: &Layout, state: &State, name: &str) -> Result<(), Error> {
     let mut endpoints = wallets::endpoints(layout, state);
-    let home = topology::home(index, endpoints.len());
+    let home = people::home_node(layout, name, endpoints.len());
     endpoints.rotate_left(home);
     wallets::configure(layout, &[name], &endpoints)
 }
@@ -136,9 +134,8 @@ fn give(
     let (to, amount) = (to.to_string(), amount.to_string());
     let mut last_asked = MINER;
     for from in [MINER, PEOPLE[0], PEOPLE[1]] {
-        let index = FIRST_OWNERS.iter().position(|owner| *owner == from).unwrap_or_default();
         let wallet = Wallet::of(&programs.wallet, layout, from);
-        match wallet.by_way_of(&state.nodes, topology::home(index, state.nodes.len())).send(&to, &amount) {
+        match wallet.by_way_of_home(&state.nodes).send(&to, &amount) {
             Ok(sent) => {
                 if sent.may_be_sent() {
                     say(

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
 use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
+use tally_testnet_core::topology;
 
 use super::Settings;
 use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout, MINER, PEOPLE, PERSON_ENDING};
@@ -96,6 +97,15 @@ pub fn all(layout: &Layout, settings: &Settings) -> Result<Vec<Person>, Error> {
     let made = made.map(|(name, address)| Person { name: name.to_owned(), address: address.clone() });
     let others = added(layout)?.into_iter().map(|(name, added)| Person { name, address: added.address });
     Ok(made.into_iter().chain(others).collect())
+}
+
+/// The index of the node that this person's wallet asks first. For an unknown name it is the first node.
+#[doc(hidden)]
+pub fn home_node(layout: &Layout, name: &str, node_count: usize) -> usize {
+    let added = added_names(layout).unwrap_or_default();
+    let mut names = FIRST_OWNERS.into_iter().chain(added.iter().map(String::as_str));
+
+    topology::home(names.position(|known| known == name).unwrap_or_default(), node_count)
 }
 
 /// Tells the wallets and the explorers the names of these people.

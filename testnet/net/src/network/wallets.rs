@@ -18,7 +18,7 @@ use tally_process::{shell, threads};
 use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::{home, node_name};
 
-use super::people::Added;
+use super::people::{Added, home_node};
 use super::{NodeState, Program, State};
 use crate::files::{self, Error, Layout, MINER};
 
@@ -52,7 +52,7 @@ pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Opti
     thread::scope(|scope| {
         let nodes = &nodes;
         let ask =
-            move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of(nodes, 0).balance().ok()?.confirmed);
+            move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of_home(nodes).balance().ok()?.confirmed);
         let asked: Vec<_> = names.iter().map(|name| threads::beside(scope, move || ask(name))).collect();
         asked.into_iter().map(|thread| thread.join().unwrap_or(None)).collect()
     })
@@ -106,6 +106,15 @@ impl<'a> Wallet<'a> {
             }
         }
         if self.nodes.is_empty() { self.offline() } else { self }
+    }
+
+    /// Makes it ask its owner's home node first.
+    ///
+    /// Even `balance` sends a node the payments that it lacks. Through another node, they would cross a split.
+    #[doc(hidden)]
+    pub fn by_way_of_home(self, nodes: &[NodeState]) -> Wallet<'a> {
+        let home = home_node(self.layout, self.person, nodes.len());
+        self.by_way_of(nodes, home)
     }
 
     /// Makes it ask no node, not even one in its configuration, which somebody else may have written.

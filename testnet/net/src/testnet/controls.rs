@@ -146,7 +146,10 @@ impl Testnet {
     pub(super) fn send(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Payment, Error> {
         let people = people::all(&self.layout, &self.settings)?;
         let no_such_wallet = |name: &str| no_such_wallet(name, &people);
-        let payer = people.iter().position(|person| person.name == from).ok_or_else(|| no_such_wallet(from))?;
+        if !people.iter().any(|person| person.name == from) {
+            return Err(no_such_wallet(from));
+        }
+
         let nodes = self.supervisor().state().nodes;
         let first = match options.node {
             Some(name) => {
@@ -155,7 +158,7 @@ impl Testnet {
                 self.client(&state)?;
                 index
             }
-            None => topology::home(payer, nodes.len()),
+            None => people::home_node(&self.layout, from, nodes.len()),
         };
         let receiver = people.iter().find(|person| person.name == to);
         if receiver.is_none() && people::parse_name(to).is_ok() {
@@ -166,9 +169,9 @@ impl Testnet {
         wallet.send_with_fee(&address, amount, options.fee_rate, options.confirm_within)
     }
 
-    /// A person's wallet, which asks the first node that answers.
+    /// A person's wallet, which asks their home node first.
     pub fn wallet<'a>(&'a self, person: &'a str) -> Wallet<'a> {
-        Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of(&self.supervisor().state().nodes, 0)
+        Wallet::of(&self.programs.wallet, &self.layout, person).by_way_of_home(&self.supervisor().state().nodes)
     }
 
     pub fn link(&self, a: &str, b: &str) -> Result<Link, Error> {

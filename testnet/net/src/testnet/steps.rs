@@ -10,7 +10,7 @@ use tally_primitives::units::Amount;
 use tally_rpc::client::Client;
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 use tally_rpc::transaction::TransactionInfo;
-use tally_testnet_core::topology::{self, Link, node_name};
+use tally_testnet_core::topology::{Link, node_name};
 
 use super::controls::{PayOptions, no_such_wallet};
 use super::{Options, Testnet};
@@ -48,11 +48,11 @@ impl Testnet {
     /// Every network has `alice` and `bob`, who start with coins, and `miner`, who receives the rewards.
     pub fn person(&self, name: &str) -> Result<Participant<'_>, Error> {
         let people = people::all(&self.layout, &self.settings)?;
-        let index = people.iter().position(|person| person.name == name);
-        let index = index.ok_or_else(|| no_such_wallet(name, &people))?;
+        let person = people.iter().find(|person| person.name == name);
+        let Person { name, address } = person.ok_or_else(|| no_such_wallet(name, &people))?.clone();
 
-        let Person { name, address } = people[index].clone();
-        Ok(Participant { name, address, net: self, home: topology::home(index, self.settings.nodes.into()) })
+        let home = people::home_node(&self.layout, &name, self.settings.nodes.into());
+        Ok(Participant { name, address, net: self, home })
     }
 
     /// Mines blocks on `node-1`.

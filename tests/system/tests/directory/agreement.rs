@@ -72,3 +72,19 @@ fn a_wait_follows_the_network() {
     shell.run(&format!("show {txid:.8} --wait")).expect(0, "2 confirmations");
     shell.run(&format!("show {txid} --wait --node 1 --timeout 1")).expect(6, "its status is unknown");
 }
+
+#[test]
+fn up_sends_nothing_across_a_saved_split() {
+    let shell = Shell::new();
+    let mempool_size = |node: u32| shell.json(&format!("testnet rpc --node {node} getmempoolinfo"))["size"].clone();
+    shell.must(UP);
+    shell.must("testnet partition node-1");
+    eventually("the nodes are separated", || shell.json("testnet rpc --node 2 getconnectioncount") == 0);
+    shell.must("wallet -w bob send alice 1 --yes");
+    shell.must("testnet save split.tar.gz");
+    shell.must("testnet down --delete --yes");
+
+    // `up` asks each wallet for its balance.
+    shell.run("testnet up --detach --from split.tar.gz").expect(0, "Wallets: alice 1000 TALLY, bob");
+    assert_eq!([mempool_size(1), mempool_size(2)], [0, 1]);
+}

@@ -1,11 +1,15 @@
 //! A network that is split and joined again.
 
+use std::path::Path;
+
 use serde_json::{Value, json};
 use tally_net::nodes::links;
 use tally_primitives::hash::BlockHash;
+use tally_room::access;
 use tally_rpc::client::Client;
 use tally_rpc::error::CLIENT_NODE_NOT_ADDED;
-use tally_system::network::{Net, nodes, until};
+use tally_system::network::{Net, nodes, outcome, testnet, until};
+use tally_testnet_core::controls::Action;
 use tally_testnet_core::topology;
 
 const NODES: usize = 4;
@@ -100,4 +104,40 @@ fn after_a_partition_the_heavier_side_wins() {
     let history = net.wallet("bob", &["history"]);
     let times = history.as_array().expect("a list").iter().filter(|entry| entry["txid"] == sent["txid"]).count();
     assert_eq!(times, 1, "{history}");
+}
+
+/// Two separated nodes without miners. Bob's node, the second, has a payment of his.
+fn split_with_payment(dir: &Path) -> Net {
+    let net = Net::up(dir, &["--nodes", "2", "--hashrate", "0"]);
+    net.control(&["partition", "node-1"]);
+    until("the nodes are separated", || (net.client(1).connection_count().expect("an answer") == 0).then_some(()));
+
+    net.wallet("bob", &["send", "alice", "1", "--yes"]);
+    assert_eq!(mempool_sizes(&net), [0, 1]);
+    net
+}
+
+fn mempool_sizes(net: &Net) -> [usize; 2] {
+    [0, 1].map(|node| net.client(node).mempool_ids().expect("an answer").len())
+}
+
+#[test]
+fn pay_sends_nothing_across_a_split() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = split_with_payment(dir.path());
+
+    let (code, _, stderr) = outcome(testnet(["pay", "2", "--from", "bob", "--to", "alice", "--dir"]).arg(dir.path()));
+    assert_eq!(code, 0, "{stderr}");
+    assert_eq!(mempool_sizes(&net), [0, 2]);
+    assert!(!stderr.contains("sent it again"), "{stderr}");
+}
+
+#[test]
+fn signing_sends_nothing_across_a_split() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let net = split_with_payment(dir.path());
+
+    let sign = Action::Sign { from: "bob".into(), to: "alice".into(), amount: "2".into(), by: None };
+    access::ask(&net.layout, &sign).expect("Bob signs");
+    assert_eq!(mempool_sizes(&net), [0, 1]);
 }
