@@ -12,6 +12,7 @@ fn a_reward_names_its_fees_and_its_commitment() {
     let txid = payment["txid"].as_str().unwrap();
     eventually("the miner has the payment", || shell.run("testnet rpc --node 1 getrawmempool").stdout.contains(txid));
     shell.must("testnet mine node-1");
+    eventually("the wallet's node has the block", || shell.json("testnet rpc --node 2 getblockcount") == 101);
 
     let reward = shell.json("show 101 --node 1")["transactions"][0]["txid"].as_str().unwrap().to_owned();
     let value = format!("50.{:08}", payment["fee"].as_u64().unwrap());
