@@ -74,10 +74,13 @@ pub struct Rival {
 impl TransactionFate {
     /// The indexes of the outputs that a picture draws, always with `followed`, and the pile of the others.
     pub fn drawn_outputs(&self, followed: Option<usize>) -> (Vec<usize>, Option<Pile>) {
-        let values: Vec<_> = self.transaction.outputs.iter().map(|output| output.value).collect();
-        let (mut drawn, pile) = flow::fold_around(&values, followed);
-        drawn.retain(|index| !flow::is_commitment(&self.transaction, *index));
-        (drawn, pile)
+        let outputs = &self.transaction.outputs;
+        let coins = Vec::from_iter((0..outputs.len()).filter(|index| !flow::is_commitment(&self.transaction, *index)));
+        let values = Vec::from_iter(coins.iter().map(|index| outputs[*index].value));
+        let followed = coins.iter().position(|index| Some(*index) == followed);
+
+        let (drawn, pile) = flow::fold_around(&values, followed);
+        (drawn.into_iter().map(|position| coins[position]).collect(), pile)
     }
 
     /// One sentence that says who pays whom, or what has become of the payment.
