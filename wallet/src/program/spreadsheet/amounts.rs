@@ -28,18 +28,37 @@ pub fn read_amount(text: &str, notation: Notation) -> Result<SendAmount, String>
         return parse_send_amount(text);
     }
 
+    let Some(digits) = split(number) else {
+        return Err(format!("'{text}' has separators that do not divide it into thousands: write it like 1234.5"));
+    };
     let is_in_notches = if unit.is_empty() { notation.is_in_notches } else { has_word(unit, &[NOTCH]) };
+
     // Nobody writes notches with three decimals.
-    let may_be_thousands = notation.has_commas || is_in_notches;
-    let Digits { whole, decimals } =
-        split(number, may_be_thousands).map_err(|problem| format!("'{text}' {problem}"))?;
+    if (notation.has_commas || is_in_notches) && digits.may_be_thousands() {
+        return Err(explain_readings(text, number, &digits, is_in_notches));
+    }
 
     if !is_in_notches {
-        parse_send_amount(&format!("{whole}.{decimals}"))
-    } else if decimals.bytes().all(|digit| digit == b'0') {
-        parse_send_amount(&format!("0{whole}notch"))
+        parse_send_amount(&format!("{}.{}", digits.whole, digits.decimals))
+    } else if digits.is_whole() {
+        parse_send_amount(&format!("0{}notch", digits.whole))
     } else {
         Err(format!("'{text}' is not a whole number of notches"))
+    }
+}
+
+/// The advice keeps the cell's unit, because the column may have another one.
+fn explain_readings(text: &str, number: &str, digits: &Digits<'_>, is_in_notches: bool) -> String {
+    let Digits { whole, decimals } = digits;
+    let unit = &text[number.len()..];
+    let as_thousands = format!("{whole}{decimals}{unit}");
+
+    if !is_in_notches {
+        format!("'{text}' can be read in two ways: write {as_thousands}, or {number}0{unit}")
+    } else if digits.is_whole() {
+        format!("'{text}' can be read in two ways: write {as_thousands}, or {whole}{unit}")
+    } else {
+        format!("'{text}' is not a whole number of notches, unless it means {as_thousands}: then write that")
     }
 }
 
@@ -54,19 +73,26 @@ struct Digits<'a> {
     decimals: &'a str,
 }
 
-fn split(number: &str, may_be_thousands: bool) -> Result<Digits<'_>, String> {
+impl Digits<'_> {
+    /// Whether its point or comma could also separate thousands.
+    fn may_be_thousands(&self) -> bool {
+        self.decimals.len() == 3 && (1..=3).contains(&self.whole.len()) && self.whole != "0"
+    }
+
+    fn is_whole(&self) -> bool {
+        self.decimals.bytes().all(|digit| digit == b'0')
+    }
+}
+
+/// `None` if a separator divides neither thousands nor the decimals.
+fn split(number: &str) -> Option<Digits<'_>> {
     // The last point or comma separates the decimals, unless the same sign comes twice.
     let point = number.chars().rfind(|sign| POINTS.contains(sign));
     let point = point.filter(|point| number.matches(*point).count() == 1);
     let (whole, decimals) = point.and_then(|point| number.split_once(point)).unwrap_or((number, ""));
 
-    if may_be_thousands && decimals.len() == 3 && (1..=3).contains(&whole.len()) && whole != "0" {
-        return Err(format!("can be read in two ways: write {whole}{decimals}, or {number}0"));
-    }
-    match without_thousands_separators(whole) {
-        Some(whole) if !decimals.contains(GAPS) => Ok(Digits { whole, decimals }),
-        _ => Err("has separators that do not divide it into thousands: write it like 1234.5".to_owned()),
-    }
+    let whole = without_thousands_separators(whole)?;
+    (!decimals.contains(GAPS)).then_some(Digits { whole, decimals })
 }
 
 /// `None` unless one sign divides the digits into groups of three.

@@ -111,8 +111,10 @@ fn an_amount_with_one_reading_is_paid() {
 fn a_refused_amount_gets_its_true_reason() {
     for (amount, reason) in [
         ("1.500", "in two ways: write 1500, or 1.5000"),
-        ("1.500 TALLY", "in two ways: write 1500, or 1.5000"),
-        ("600,000 notches", "in two ways"),
+        ("1.500 TALLY", "in two ways: write 1500 TALLY, or 1.5000 TALLY"),
+        ("600,000 notches", "in two ways: write 600000 notches, or 600 notches"),
+        ("1.500notch", "not a whole number of notches, unless it means 1500notch"),
+        ("1 2,500", "do not divide it into thousands"),
         ("1,20,0.5", "do not divide it into thousands"),
         ("12 5", "do not divide it into thousands"),
         ("1.200 500", "do not divide it into thousands"),
