@@ -6,7 +6,9 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::{env, path};
 
-use crate::files::{Readers, create_directory, read, read_text, replace_among_others};
+use tally_primitives::text;
+
+use crate::files::{Readers, create_directory, read, replace_among_others};
 use crate::system::{OpenOptionsExt, as_owner_of_home, mount_point};
 
 /// Far more than the directories that somebody has on other disks.
@@ -16,20 +18,26 @@ const MAX_BYTES: u64 = 1 << 20;
 struct Disks {
     file: PathBuf,
     text: String,
+    /// False if an editor has saved the file in another encoding, or with other line ends.
+    is_plain: bool,
 }
 
 impl Disks {
     /// Owners edit the file, and one that cannot be read may name any directory.
     fn read(home: &Path) -> io::Result<Disks> {
         let file = home.join(".tallystick").join("disks");
-        match read_text(&file, MAX_BYTES) {
-            Ok(text) => Ok(Disks { file, text }),
-            // Nothing is remembered yet.
-            Err(_) if file.symlink_metadata().is_err() => Ok(Disks { file, text: String::new() }),
-            Err(error) => {
-                Err(io::Error::other(format!("cannot read which disks it needs in {}: {error}", file.display())))
-            }
+
+        // Checked before reading: after a failed read, another program may have created the file.
+        if file.symlink_metadata().is_err() {
+            return Ok(Disks { file, text: String::new(), is_plain: true });
         }
+
+        let explain =
+            |error| io::Error::other(format!("cannot read which disks it needs in {}: {error}", file.display()));
+        let bytes = read(&file, MAX_BYTES).map_err(explain)?;
+        let text = text::decode(&bytes).map_err(io::Error::from).map_err(explain)?;
+
+        Ok(Disks { is_plain: bytes == text.as_bytes(), file, text })
     }
 
     /// Where the disk of a directory was mounted, if a line names it or one above it.
@@ -43,8 +51,7 @@ impl Disks {
         let line = format!("{gap}{}\t{}\n", mount.display(), directory.display());
         create_directory(self.file.parent().unwrap_or(Path::new(".")))?;
 
-        if read(&self.file, MAX_BYTES).is_ok_and(|bytes| bytes != self.text.as_bytes()) {
-            // An editor has saved it in another form, which the new line would not fit.
+        if !self.is_plain {
             return replace_among_others(&self.file, (self.text + &line).as_bytes(), Readers::Owner);
         }
         // One write, so that the lines of two programs cannot mix.
@@ -94,3 +101,6 @@ pub fn remember(directory: &Path) -> io::Result<()> {
         if is_news { disks.add(&mount, &directory) } else { Ok(()) }
     })
 }
+
+#[cfg(test)]
+mod tests;
