@@ -4,7 +4,7 @@
 use clap::{Args as ClapArgs, value_parser};
 use serde_json::json;
 use tally_net::files::{Error, Layout};
-use tally_net::network::{Programs, State, Wallet};
+use tally_net::network::{Programs, State, Wallet, people};
 use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
 use tally_net::testnet::Survey;
@@ -35,6 +35,13 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     {
         // The control room pays in the background, and leaves them to a person.
         notices_for(&layout, from).iter().for_each(|notice| say(notice));
+
+        if !common.json && answer.as_ref().is_ok_and(needs_a_block) {
+            let node = node_of(&layout, from);
+            say(&format!(
+                "note: no miner works, so the transaction stays unconfirmed; `testnet mine {node}` makes a block"
+            ));
+        }
     }
     let answer = answer?;
     match &answer {
@@ -60,14 +67,26 @@ fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
         .unwrap_or_default()
 }
 
+/// Whether a node has the payment, and only the user can make its block.
+fn needs_a_block(answer: &Answer) -> bool {
+    let Answer::Paid(payment) = answer else { return false };
+    payment.obstacles.nobody_mines && !payment.obstacles.attack_waits && !payment.may_be_sent()
+}
+
+/// The first running node that the payer's wallet asks. Other nodes may lack the payment.
+fn node_of(layout: &Layout, payer: &str) -> String {
+    let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
+    let home = people::home_node(layout, payer, nodes.len());
+
+    let mut asked = (home..nodes.len()).chain(0..home);
+    node_name(asked.find(|index| nodes[*index].reachable().is_some()).unwrap_or(home))
+}
+
 /// The control's sentence, and what a terminal has space for.
 pub fn in_words(action: &Action, answer: &Answer) -> String {
     match answer {
         Answer::Paid(payment) if payment.obstacles.attack_waits => say(ATTACK_WAITS),
         Answer::Speed { obstacles, .. } if obstacles.attack_waits => say(ATTACK_WAITS),
-        Answer::Paid(payment) if payment.obstacles.nobody_mines => {
-            say("note: no miner works, so the transaction stays unconfirmed; `testnet mine node-1` makes a block");
-        }
         _ => {}
     }
     let said = action.said(answer);

@@ -130,6 +130,7 @@ fn pay_sends_nothing_across_a_split() {
     assert_eq!(code, 0, "{stderr}");
     assert_eq!(mempool_sizes(&net), [0, 2]);
     assert!(!stderr.contains("sent it again"), "{stderr}");
+    assert!(stderr.contains("mine node-2` makes a block"), "{stderr}");
 }
 
 #[test]
