@@ -9,7 +9,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use crate::fate::{Status, TransactionFate};
+use super::{Status, TransactionFate};
 
 /// A coinbase with a commitment, and then coins of 1, 2, … notches.
 fn reward_in_coins(count: u64) -> TransactionFate {
