@@ -4,7 +4,7 @@
 use clap::{Args as ClapArgs, value_parser};
 use serde_json::json;
 use tally_net::files::{Error, Layout};
-use tally_net::network::{Programs, State, Wallet, people};
+use tally_net::network::{NodeState, Programs, State, Wallet, people};
 use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
 use tally_net::testnet::Survey;
@@ -33,11 +33,13 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     if let Action::Pay { from, .. } | Action::PayWithFee { from, .. } = action
         && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST
     {
+        let nodes = State::load(&layout).ok().flatten().unwrap_or_default().nodes;
+
         // The control room pays in the background, and leaves them to a person.
-        notices_for(&layout, from).iter().for_each(|notice| say(notice));
+        notices_for(&layout, &nodes, from).iter().for_each(|notice| say(notice));
 
         if !common.json && answer.as_ref().is_ok_and(needs_a_block) {
-            let node = node_of(&layout, from);
+            let node = node_of(&layout, &nodes, from);
             say(&format!(
                 "note: no miner works, so the transaction stays unconfirmed; `testnet mine {node}` makes a block"
             ));
@@ -60,10 +62,9 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
 }
 
 /// What the wallet of somebody who paid has to say.
-fn notices_for(layout: &Layout, payer: &str) -> Vec<String> {
-    let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
+fn notices_for(layout: &Layout, nodes: &[NodeState], payer: &str) -> Vec<String> {
     Programs::find()
-        .map(|found| Wallet::of(&found.wallet, layout, payer).by_way_of_home(&nodes).notices())
+        .map(|found| Wallet::of(&found.wallet, layout, payer).by_way_of_home(nodes).notices())
         .unwrap_or_default()
 }
 
@@ -74,8 +75,7 @@ fn needs_a_block(answer: &Answer) -> bool {
 }
 
 /// The first running node that the payer's wallet asks. Other nodes may lack the payment.
-fn node_of(layout: &Layout, payer: &str) -> String {
-    let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
+fn node_of(layout: &Layout, nodes: &[NodeState], payer: &str) -> String {
     let home = people::home_node(layout, payer, nodes.len());
 
     let mut asked = (home..nodes.len()).chain(0..home);
