@@ -6,6 +6,7 @@ pub(crate) mod chain;
 mod check;
 pub(crate) mod fate;
 pub(crate) mod fees;
+mod generate;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
@@ -73,8 +74,8 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "listbanned" => network::listbanned(c).await,
         "setban" => network::setban(c, a).await,
         "checkblock" => check::checkblock(c, a).await,
-        "generateblock" => mining::generateblock(c, a).await,
-        "generatetoaddress" => mining::generatetoaddress(c, a).await,
+        "generateblock" => generate::generateblock(c, a).await,
+        "generatetoaddress" => generate::generatetoaddress(c, a).await,
         "getblocktemplate" => mining::getblocktemplate(c, a).await,
         "getmininginfo" => mining::getmininginfo(c).await,
         "getnetworkhashps" => mining::getnetworkhashps(c, a).await,
