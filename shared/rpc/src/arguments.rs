@@ -81,3 +81,30 @@ impl Arguments {
         self.values.get(index).filter(|value| !value.is_null())
     }
 }
+
+/// The parameters that take a text, which may look like a number: `558890e0` is the start of an id.
+const TEXT_PARAMS: [&str; 10] =
+    ["address", "blockhash", "command", "hexdata", "hexstring", "node", "output", "subnet", "text", "txid"];
+
+/// A longer text of digits is a hash or an encoded transaction.
+const MAX_NUMBER_LENGTH: usize = 20;
+
+/// Reads the parameters of a call from a command line. JSON stays JSON, and everything else is a text. A number is a
+/// text too where the method takes one.
+#[doc(hidden)]
+pub fn from_command_line(method: &str, words: &[String]) -> Vec<Value> {
+    let params = Method::find(method).map_or(&[][..], |method| method.params);
+
+    let mut values = Vec::new();
+    for (index, word) in words.iter().enumerate() {
+        let takes_text = params.get(index).is_some_and(|param| TEXT_PARAMS.contains(&param.name));
+        let may_be_number = !takes_text && word.len() <= MAX_NUMBER_LENGTH;
+
+        let json = serde_json::from_str::<Value>(word).ok().filter(|json| may_be_number || !json.is_number());
+        values.push(json.unwrap_or_else(|| word.as_str().into()));
+    }
+    values
+}
+
+#[cfg(test)]
+mod tests;

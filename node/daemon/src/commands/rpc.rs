@@ -15,6 +15,7 @@ use tally_process::server::rpc_url;
 use tally_process::shell;
 use tally_process::table::Table;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere};
+use tally_rpc::arguments::from_command_line;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
 
@@ -61,7 +62,7 @@ pub struct RpcArgs {
 const CALL_LIMIT: Duration = Duration::from_secs(600);
 
 pub fn run(args: &RpcArgs) -> Result<()> {
-    let params = args.params.iter().map(|text| parameter(text)).collect();
+    let params = from_command_line(&args.method, &args.params);
     match call(&client_for(&args.node)?, &args.method, params)? {
         Value::Null => Ok(()),
         // Text without quotes, as bitcoin-cli prints it.
@@ -192,16 +193,6 @@ fn refuse_stopped_testnet(data_dir: &Path) -> Result<()> {
     }
 }
 
-/// JSON stays JSON, everything else is text. A long word of digits is text too: it is a hash or hex, not a number.
-fn parameter(text: &str) -> Value {
-    let short = text.len() <= 20;
-    match serde_json::from_str(text) {
-        Ok(Value::Number(number)) if short => Value::Number(number),
-        Ok(Value::Number(_)) | Err(_) => Value::String(text.to_owned()),
-        Ok(other) => other,
-    }
-}
-
 fn failure(error: &ClientError) -> CommandError {
     match error {
         ClientError::Rpc(refused) => CommandError::new(exit_code::REFUSED, refused),
@@ -223,6 +214,3 @@ fn failure(error: &ClientError) -> CommandError {
         ClientError::BadAnswer { .. } => CommandError::failure(error),
     }
 }
-
-#[cfg(test)]
-mod tests;

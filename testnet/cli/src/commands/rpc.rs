@@ -8,14 +8,13 @@ use tally_net::files::Error;
 use tally_net::terminal::{print_json, print_line};
 use tally_primitives::printable;
 use tally_process::testnet::LocalNode;
+use tally_rpc::arguments::from_command_line;
 use tally_rpc::client::{Auth, Client};
 
 use super::{CommonArgs, nodes, parse_node};
 
 /// Mining and long polls take minutes.
 const CALL_LIMIT: Duration = Duration::from_secs(600);
-/// A longer text of digits is a hash or an encoded transaction.
-const MAX_NUMBER_LENGTH: usize = 20;
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -39,7 +38,7 @@ pub struct RpcArgs {
 
 pub fn run(args: &RpcArgs) -> Result<(), Error> {
     let node = nodes::running(&args.common.dir.open()?, args.node.as_deref())?;
-    let params = args.params.iter().map(|text| parameter(text)).collect();
+    let params = from_command_line(&args.method, &args.params);
 
     match client(&node).call_within(CALL_LIMIT, &args.method, params).map_err(|error| Error::node(&node.name, error))? {
         result if args.common.json => print_json(&result),
@@ -51,9 +50,4 @@ pub fn run(args: &RpcArgs) -> Result<(), Error> {
 
 fn client(node: &LocalNode) -> Client {
     Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).trusting_node_in(&node.dir)
-}
-
-fn parameter(text: &str) -> Value {
-    let json = serde_json::from_str::<Value>(text).ok();
-    json.filter(|value| !value.is_number() || text.len() <= MAX_NUMBER_LENGTH).unwrap_or_else(|| text.into())
 }
