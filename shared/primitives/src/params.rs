@@ -34,6 +34,10 @@ pub const MAX_GENESIS_MESSAGE: usize = 92;
 /// The start of the genesis message of every network that `testnet up` makes.
 pub const LOCAL_TESTNET_MESSAGE: &str = "made by testnet up, ";
 
+/// The genesis message of a network of `testnet up --seed`, without its number.
+#[doc(hidden)]
+pub const SEEDED_TESTNET_MESSAGE: &str = "made by testnet up, seed ";
+
 /// The most seeds of a network.
 const MAX_SEEDS: usize = 32;
 
@@ -194,6 +198,12 @@ impl Params {
     /// Whether `testnet up` made this network.
     pub fn is_local_testnet(&self) -> bool {
         self.genesis_message.starts_with(LOCAL_TESTNET_MESSAGE)
+    }
+
+    /// The number of `testnet up --seed`, if that made this network. It has nothing to do with [`Params::seeds`].
+    #[doc(hidden)]
+    pub fn testnet_seed(&self) -> Option<u64> {
+        self.genesis_message.strip_prefix(SEEDED_TESTNET_MESSAGE)?.parse().ok()
     }
 
     /// Reads a network file.

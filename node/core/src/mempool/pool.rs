@@ -242,6 +242,12 @@ impl Pool {
         Amount::from_notches(self.fees)
     }
 
+    /// A block's room, or more if the best chunk needs that.
+    pub(crate) fn room_for_best_chunk(&self, room: usize) -> usize {
+        let best_chunk = self.chunks.first().map_or(0, |chunk| chunk.size as usize);
+        room.max(best_chunk)
+    }
+
     /// An entry by its number, which is its [`Entry::sequence`].
     pub(crate) fn entry(&self, number: u64) -> Option<&Entry> {
         self.entries.get(&number).map(Box::as_ref)

@@ -75,8 +75,7 @@ impl Mempool {
     /// The room of the next block. The best chunk gets in even if it is larger than the cap. Otherwise no fee could
     /// ever confirm it.
     pub(crate) fn next_block_room(&self) -> usize {
-        let best_chunk = self.chunks.first().map_or(0, |chunk| chunk.size as usize);
-        self.block_room().max(best_chunk).min(MAX_BLOCK_ROOM)
+        self.room_for_best_chunk(self.block_room()).min(MAX_BLOCK_ROOM)
     }
 
     /// The next blocks, the first one first. Only those that the caller takes cost time.

@@ -1,6 +1,7 @@
 //! Block templates: what a miner needs to know to make the next block, and which transactions are in it.
 
 pub(crate) mod clock;
+mod repeatable;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;

@@ -13,7 +13,7 @@ use crate::mempool::pool::Pool;
 use crate::mining::select;
 
 /// Puts an unsigned transaction into a pool, which does not judge. It spends an output of its own of each parent.
-fn add(pool: &mut Pool, number: u32, parents: &BTreeSet<Txid>, memo: usize, fee: u64) -> Txid {
+pub(super) fn add(pool: &mut Pool, number: u32, parents: &BTreeSet<Txid>, memo: usize, fee: u64) -> Txid {
     let witness =
         Witness { policy: SpendingPolicy::After(Height::new(0)), signatures: Vec::new(), preimages: Vec::new() };
     let own = Txid::from_bytes([0xee; 32]);

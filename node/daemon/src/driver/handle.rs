@@ -72,6 +72,15 @@ impl NodeHandle {
     /// Submits a block and waits for its fate. The node first checks everything that it can without the coins that the
     /// block spends, then relays the block, and then connects it. The inner error is the rule that the block breaks.
     pub async fn submit_block(&self, block: Arc<Block>) -> Result<Result<BlockFate, ChainError>, Stopped> {
+        let fate = self.submit_unsynced(block).await?;
+        if matches!(fate, Ok(BlockFate::Connected | BlockFate::Stored)) {
+            self.synced().await?;
+        }
+        Ok(fate)
+    }
+
+    /// The same for one of many blocks. The caller must await [`NodeHandle::synced`] before it reports them.
+    pub async fn submit_unsynced(&self, block: Arc<Block>) -> Result<Result<BlockFate, ChainError>, Stopped> {
         let mut events = self.subscribe();
         let hash = match self.call(move |core, now| core.node.stage_block(now, block)).await? {
             Ok(staged) if staged.is_new => staged.hash,
@@ -81,7 +90,6 @@ impl NodeHandle {
 
         loop {
             if let Some(fate) = self.call(move |core, _| core.node.fate_of(&hash).transpose()).await? {
-                self.synced().await?;
                 return Ok(fate);
             }
 

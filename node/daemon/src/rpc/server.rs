@@ -33,6 +33,7 @@ use tungstenite::Error as WebSocketError;
 use tungstenite::error::ProtocolError;
 
 use super::access::{Caller, Guard};
+use super::methods::generate::generate_unsynced;
 use super::methods::transactions::{MAX_GROUP, SEND_METHOD, send_group};
 use super::methods::{Answer, arguments_of, call};
 use super::{Context, MAX_BATCH, MAX_BODY_BYTES, reports_damage};
@@ -482,7 +483,7 @@ fn conclude(
 }
 
 /// Answers the requests of a batch, one after another; `None` if the client wants no answer. Consecutive transactions
-/// are submitted together.
+/// are submitted together, and consecutive blocks on demand wait for the disk together.
 async fn answer_batch(context: &Context, requests: Vec<Result<jsonrpc::Request, jsonrpc::Response>>) -> Option<Pieces> {
     let mut list = List::new(MAX_ANSWER_BYTES);
     let mut requests = requests.into_iter().peekable();
@@ -499,6 +500,14 @@ async fn answer_batch(context: &Context, requests: Vec<Result<jsonrpc::Request, 
                     group.push(another);
                 }
                 answer_group(context, group).await
+            }
+            (Ok(request), None) if request.method == GENERATE_METHOD => {
+                let is_about_blocks = |next: &jsonrpc::Request| [GENERATE_METHOD, DATE_METHOD].contains(&&*next.method);
+                let mut group = vec![request];
+                while let Some(Ok(another)) = requests.next_if(|next| next.as_ref().is_ok_and(is_about_blocks)) {
+                    group.push(another);
+                }
+                answer_blocks(context, group).await
             }
             (Ok(request), None) => {
                 let _turn = turn(&request.method).await;
@@ -520,6 +529,30 @@ async fn answer_group(context: &Context, mut group: Vec<jsonrpc::Request>) -> Ve
     let results = send_group(context, params).await;
     let answers = group.iter().zip(results);
     answers.filter_map(|(request, result)| conclude(context, request, result.map(Answer::Value))).collect()
+}
+
+const GENERATE_METHOD: &str = "generatetoaddress";
+
+/// A testnet calls this between two blocks.
+const DATE_METHOD: &str = "setclockahead";
+
+async fn answer_blocks(context: &Context, mut group: Vec<jsonrpc::Request>) -> Vec<jsonrpc::Response<Answer>> {
+    let mut results = Vec::new();
+    for request in &mut group {
+        let params = std::mem::take(&mut request.params);
+        results.push(match request.method.as_str() {
+            GENERATE_METHOD => match arguments_of(GENERATE_METHOD, params) {
+                Ok(arguments) => generate_unsynced(context, &arguments).await.map(Answer::Value),
+                Err(error) => Err(error),
+            },
+            method => call(context, method, params).await,
+        });
+    }
+
+    // No block is reported before it survives a power cut.
+    let synced = context.node.synced().await;
+    let results = results.into_iter().map(|result| result.and_then(|answer| Ok(synced.map(|()| answer)?)));
+    group.iter().zip(results).filter_map(|(request, result)| conclude(context, request, result)).collect()
 }
 
 /// Maximum length of an answer in bytes, for all requests of a batch together. The entries of a full mempool have less.

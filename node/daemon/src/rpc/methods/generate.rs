@@ -1,17 +1,21 @@
 //! Blocks on demand: `generatetoaddress` and `generateblock`.
+//!
+//! On a seeded testnet, such a block depends only on the chain, the node's name, the address and the transactions.
+//! Handouts quote its hash.
 
 use std::sync::Arc;
 
 use serde_json::Value;
-use tally_kernels::{Prepared, kernel};
 use tally_node_core::chain::{BlockFate, ChainError};
-use tally_node_core::mining::BlockTemplate as CoreTemplate;
+use tally_node_core::mining::BlockTemplate;
+use tally_node_core::node::Node;
 use tally_primitives::address::Address;
-use tally_primitives::block::{Block, Header};
+use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::pow::Target;
 use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR, RpcError, VERIFY_REJECTED};
 use tally_rpc::mining::GeneratedBlock;
@@ -21,6 +25,7 @@ use super::transactions::decode_transaction;
 use super::{json_of, refusals};
 use crate::driver::Stopped;
 use crate::machine::task::blocking;
+use crate::mining::nonce_search::NonceSearch;
 use crate::rpc::{Context, Result, chain_error};
 
 const MAX_GENERATED: u32 = 10_000;
@@ -30,6 +35,15 @@ const MAX_GENERATED: u32 = 10_000;
 const MAX_EXPECTED_TRIES: f64 = 4e9;
 
 pub(super) async fn generatetoaddress(context: &Context, arguments: &Arguments) -> Result<Value> {
+    let hashes = generate_unsynced(context, arguments).await;
+
+    // An error may report blocks too.
+    let synced = context.node.synced().await;
+    hashes.and_then(|hashes| Ok(synced.map(|()| hashes)?))
+}
+
+/// `generatetoaddress` without waiting for the disk. The caller must do that before it answers.
+pub(in crate::rpc) async fn generate_unsynced(context: &Context, arguments: &Arguments) -> Result<Value> {
     let count: u32 = arguments.required("nblocks")?;
     let text: String = arguments.required("address")?;
     let max_tries: Option<u64> = arguments.optional("maxtries")?;
@@ -37,6 +51,7 @@ pub(super) async fn generatetoaddress(context: &Context, arguments: &Arguments) 
         return Err(RpcError::invalid_parameter(format!("nblocks must be at most {MAX_GENERATED}")));
     }
     let address = parse_address(context, &text)?;
+
     let mut hashes = Vec::new();
     for _ in 0..count {
         match mine_one(context, address.lock, max_tries).await {
@@ -52,8 +67,27 @@ pub(super) async fn generatetoaddress(context: &Context, arguments: &Arguments) 
     json_of(&hashes)
 }
 
-fn parse_address(context: &Context, text: &str) -> Result<Address> {
-    Address::parse_for(text, &context.params).map_err(|error| RpcError::new(INVALID_ADDRESS_OR_KEY, error.to_string()))
+/// Mines a block on the tip, and begins again when the tip changes. `None` if `max_tries` hashes were not enough.
+async fn mine_one(context: &Context, payout: LockHash, max_tries: Option<u64>) -> Result<Option<BlockHash>> {
+    let mut tries_left = max_tries.unwrap_or(u64::MAX);
+    let mut attempts = Attempts::default();
+    loop {
+        let template = context.node.call(|core, now| next_template(&core.node, now)).await??;
+        if max_tries.is_none() {
+            check_effort(&template)?;
+        }
+
+        let block = template.block(payout, &attempts.next_memo(context, template.prev_block));
+        match solve(context, block, template.target, &mut tries_left).await? {
+            Some(block) => {
+                if let Some(hash) = submit(context, block).await? {
+                    return Ok(Some(hash));
+                }
+            }
+            None if tries_left == 0 => return Ok(None),
+            None => {}
+        }
+    }
 }
 
 /// Mines a block with chosen transactions. As with Bitcoin Core, the coinbase claims no fees.
@@ -68,62 +102,44 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
         });
     }
 
-    // If another block comes first, begin again on the new tip.
+    let mut tries_left = u64::MAX;
+    let mut attempts = Attempts::default();
     loop {
-        let search = prepare_search(context, payout, chosen.clone()).await?;
-        let Some(block) = finish_search(context, search).await? else {
-            continue;
-        };
+        let mut template = context.node.call(|core, now| next_template(&core.node, now)).await??;
+        template.coinbase_value = template.coinbase_value.checked_sub(template.fees()).unwrap_or_default();
+        template.transactions.clear();
 
+        let mut block = template.block(payout, &attempts.next_memo(context, template.prev_block));
+        block.transactions.extend_from_slice(&chosen);
+        block.header.merkle_root = block.merkle_root();
+        let Some(block) = check_on_tip(context, block).await? else { continue };
+        check_effort(&template)?;
+
+        let Some(block) = solve(context, block, template.target, &mut tries_left).await? else { continue };
         if !is_submitted {
             let hex = Some(hex::encode(encode::encode(&block)));
             return json_of(&GeneratedBlock { hash: block.hash(), hex });
         }
         if let Some(hash) = submit(context, block).await? {
+            context.node.synced().await?;
             return json_of(&GeneratedBlock { hash, hex: None });
         }
     }
 }
 
-/// Builds a block with the chosen transactions on the tip, and checks that it lacks only the proof of work.
-async fn prepare_search(context: &Context, payout: LockHash, chosen: Vec<Transaction>) -> Result<Search> {
-    check_clock(context).await?;
-    let memo = context.coinbases.next_memo();
-    let prepared = context.node.call(move |core, now| {
-        let mut template = core.node.template(now);
-        let fees = template.fees();
-        template.coinbase_value = template.coinbase_value.checked_sub(fees).unwrap_or_default();
-        template.transactions.clear();
-        let mut block = template.block(payout, &memo);
-        block.transactions.extend(chosen);
-        block.header.merkle_root = block.merkle_root();
-        let checked = core.node.chain().check_proposal(&block, now);
-        (template, block, checked)
+/// Returns the block if it lacks only the proof of work, and `None` if another block came first.
+async fn check_on_tip(context: &Context, block: Block) -> Result<Option<Block>> {
+    let checked = context.node.call(move |core, now| {
+        let chain = core.node.chain();
+        let is_on_tip = block.header.prev_block == chain.tip().hash;
+        is_on_tip.then(|| (chain.check_proposal(&block, now), block))
     });
-    let (template, block, checked) = prepared.await?;
+    let Some((verdict, block)) = checked.await? else { return Ok(None) };
 
-    if let Err(ChainError::Rule { error, .. }) = &checked {
+    if let Err(ChainError::Rule { error, .. }) = &verdict {
         return Err(refusals::to_error(VERIFY_REJECTED, refusals::of_block(context, &block, error).await));
     }
-    checked.map_err(chain_error)?;
-    check_effort(&template)?;
-    Ok(Search::new(block, template.target))
-}
-
-/// Returns the mined block, or `None` if the tip changes or no nonce is enough.
-async fn finish_search(context: &Context, mut search: Search) -> Result<Option<Block>> {
-    let work = context.node.work();
-    loop {
-        if *context.stop.borrow() {
-            return Err(Stopped.into());
-        }
-
-        let (found, stepped) = blocking(move || (search.step(u64::MAX), search)).await?;
-        search = stepped;
-        if found.is_some() || search.is_exhausted() || work.borrow().tip != search.block.header.prev_block {
-            return Ok(found);
-        }
-    }
+    verdict.map(|()| Some(block)).map_err(chain_error)
 }
 
 async fn waiting_transaction(context: &Context, txid: Txid) -> Result<Transaction> {
@@ -132,44 +148,41 @@ async fn waiting_transaction(context: &Context, txid: Txid) -> Result<Transactio
     Ok(Transaction::clone(&found))
 }
 
-/// Mines a block on the tip, and begins again when the tip changes. `None` if `max_tries` hashes were not enough.
-async fn mine_one(context: &Context, payout: LockHash, max_tries: Option<u64>) -> Result<Option<BlockHash>> {
-    let mut work = context.node.work();
-    let mut left = max_tries.unwrap_or(u64::MAX);
-    loop {
-        let tip = work.borrow_and_update().tip;
-        check_clock(context).await?;
-        let template = context.node.call(|core, now| core.node.template(now)).await?;
-        if max_tries.is_none() {
-            check_effort(&template)?;
-        }
-        // A new coinbase each time: the same input would give the same block again, even if that was marked as invalid
-        // in the meantime.
-        let block = template.block(payout, &context.coinbases.next_memo());
-        let mut search = Search::new(block, template.target);
-        while !search.is_exhausted() && work.borrow().tip == tip {
-            if *context.stop.borrow() {
-                return Err(Stopped.into());
-            }
-            if left == 0 {
-                return Ok(None);
-            }
-            let (limit, first) = (left, search.next);
-            let (found, stepped) = blocking(move || (search.step(limit), search)).await?;
-            search = stepped;
-            left -= search.next - first;
-            if let Some(block) = found {
-                match submit(context, block).await? {
-                    Some(hash) => return Ok(Some(hash)),
-                    None => break,
-                }
-            }
+fn parse_address(context: &Context, text: &str) -> Result<Address> {
+    Address::parse_for(text, &context.params).map_err(|error| RpcError::new(INVALID_ADDRESS_OR_KEY, error.to_string()))
+}
+
+fn next_template(node: &Node, now: Timestamp) -> Result<BlockTemplate> {
+    check_clock(node, now)?;
+
+    let template = node.template(now);
+    let is_seeded = node.chain().params().testnet_seed().is_some();
+    Ok(if is_seeded { template.repeatable(node.chain(), node.mempool()) } else { template })
+}
+
+/// The attempts at one block. Each needs another coinbase: the same one would give the same block again, even if that
+/// is marked as invalid.
+#[derive(Default)]
+struct Attempts {
+    /// The parent of the last attempt, and how many attempts came before it on that parent.
+    parent: Option<BlockHash>,
+    counter: u64,
+}
+
+impl Attempts {
+    fn next_memo(&mut self, context: &Context, parent: BlockHash) -> Vec<u8> {
+        self.counter = if self.parent == Some(parent) { self.counter + 1 } else { 0 };
+        self.parent = Some(parent);
+
+        match context.params.testnet_seed() {
+            Some(_) => context.coinbases.repeatable_memo(self.counter),
+            None => context.coinbases.next_memo(),
         }
     }
 }
 
 /// Refuses to mine at a difficulty at which the call would take too long.
-fn check_effort(template: &CoreTemplate) -> Result<()> {
+fn check_effort(template: &BlockTemplate) -> Result<()> {
     let expected = template.target.work().to_f64();
     if expected <= MAX_EXPECTED_TRIES {
         return Ok(());
@@ -180,52 +193,39 @@ fn check_effort(template: &CoreTemplate) -> Result<()> {
     Err(RpcError::new(MISC_ERROR, message))
 }
 
-/// Submits a block. Returns its hash, or `None` if another block came first.
+/// Does the proof of work. `None` if the tip changes, or if no tries or no nonces are left.
+async fn solve(context: &Context, block: Block, target: Target, tries_left: &mut u64) -> Result<Option<Block>> {
+    let mut search = NonceSearch::new(block.header, target);
+    loop {
+        if *context.stop.borrow() {
+            return Err(Stopped.into());
+        }
+
+        let limit = *tries_left;
+        let tries_before = search.tries();
+        let solved;
+        (solved, search) = match search.is_quick() {
+            true => (search.step(limit), search),
+            false => blocking(move || (search.step(limit), search)).await?,
+        };
+        *tries_left -= search.tries() - tries_before;
+
+        if let Some(header) = solved {
+            return Ok(Some(Block { header, ..block }));
+        }
+        if *tries_left == 0 || search.is_exhausted() || context.node.work().borrow().tip != block.header.prev_block {
+            return Ok(None);
+        }
+    }
+}
+
+/// Submits a block, without waiting for the disk. `None` if another block came first, or if the node knows this one.
 async fn submit(context: &Context, block: Block) -> Result<Option<BlockHash>> {
     let hash = block.hash();
-    let fate = context.node.submit_block(Arc::new(block)).await?;
-    let fate = fate.map_err(chain_error)?;
-    Ok((fate == BlockFate::Connected).then_some(hash))
-}
-
-/// Number of nonces in the first step. On a devnet this is more than enough.
-const FIRST_STEP: u64 = 64;
-
-/// Each step is this many times longer than the one before.
-const GROWTH: u64 = 4;
-
-/// Number of nonces in the longest step, which takes less than a second even on slow machines.
-const LONGEST_STEP: u64 = 1 << 19;
-
-/// Tries the nonces of a block from 0, in steps, so that the caller can stop in between.
-struct Search {
-    block: Block,
-    prepared: Prepared,
-    next: u64,
-    step: u64,
-}
-
-impl Search {
-    fn new(block: Block, target: Target) -> Self {
-        let prepared = Prepared::new(&block.header.to_bytes(), &target.to_be_bytes());
-        Self { block, prepared, next: 0, step: FIRST_STEP }
-    }
-
-    /// Tries the next nonces, at most `limit`. Returns the block with the first one that is enough.
-    fn step(&mut self, limit: u64) -> Option<Block> {
-        let first = self.next;
-        self.next = (first + self.step.min(limit)).min(1 << 32);
-        self.step = (self.step * GROWTH).min(LONGEST_STEP);
-        // If the first one does not fit into 32 bits, there is no nonce left.
-        let nonces = u32::try_from(first).ok()?..=u32::try_from(self.next - 1).ok()?;
-        let mut hits = Vec::new();
-        kernel::best().scan(&self.prepared, nonces, &mut hits);
-        let header = Header::from_bytes(&self.prepared.header_of(hits.into_iter().min()?));
-        Some(Block { header, transactions: self.block.transactions.clone() })
-    }
-
-    fn is_exhausted(&self) -> bool {
-        self.next >= 1 << 32
+    match context.node.submit_unsynced(Arc::new(block)).await? {
+        Ok(BlockFate::Connected) => Ok(Some(hash)),
+        Ok(_) | Err(ChainError::KnownInvalid { .. }) => Ok(None),
+        Err(error) => Err(chain_error(error)),
     }
 }
 

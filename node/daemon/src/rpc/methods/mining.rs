@@ -11,6 +11,7 @@ use tally_node_core::chain::store::BlockStatus;
 use tally_node_core::chain::{BlockFate, Chain, ChainError};
 use tally_node_core::mempool::queue::MAX_BLOCK_ROOM;
 use tally_node_core::mining::BlockTemplate as CoreTemplate;
+use tally_node_core::node::Node;
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::deployment::DeploymentState;
@@ -18,7 +19,7 @@ use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::Txid;
 use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
-use tally_primitives::units::Height;
+use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{CLIENT_IN_INITIAL_DOWNLOAD, MISC_ERROR, RpcError, VERIFY_REJECTED};
 use tally_rpc::mining::{
@@ -136,7 +137,8 @@ const TAG_SIZE: usize = 8;
 #[derive(Debug)]
 pub struct Coinbases {
     payout: Option<Address>,
-    start: Vec<u8>,
+    name: Vec<u8>,
+    tag: [u8; TAG_SIZE],
     next: AtomicU64,
 }
 
@@ -144,13 +146,18 @@ impl Coinbases {
     /// Coinbases for miners pay `payout`. `tag` must be random: different in every run and on every node.
     pub fn new(payout: Option<Address>, name: Option<&MinerName>, tag: [u8; TAG_SIZE]) -> Self {
         let name = name.map(MinerName::memo_part).unwrap_or_default();
-        Self { payout, start: [&name[..], &tag].concat(), next: AtomicU64::new(0) }
+        Self { payout, name, tag, next: AtomicU64::new(0) }
     }
 
     /// The coinbase's memo after the height: the node's name, and a part that no other coinbase has.
     pub(super) fn next_memo(&self) -> Vec<u8> {
         let number = self.next.fetch_add(1, Ordering::Relaxed).to_le_bytes();
-        [&self.start[..], &number].concat()
+        [&self.name[..], &self.tag, &number].concat()
+    }
+
+    /// The memo for a seeded testnet: the node's name and a counter, without the random tag.
+    pub(super) fn repeatable_memo(&self, counter: u64) -> Vec<u8> {
+        [&self.name[..], &counter.to_le_bytes()].concat()
     }
 
     /// The next coinbase; `None` if there is no address to pay.
@@ -185,7 +192,7 @@ pub(super) async fn getblocktemplate(context: &Context, arguments: &Arguments) -
     if let Some(id) = &request.longpollid {
         wait_for_change(context, id).await;
     }
-    check_clock(context).await?;
+    context.node.call(|core, now| check_clock(&core.node, now)).await??;
     // Read before the template is made. At worst, the next long poll is answered too early.
     let stamp = *context.node.work().borrow();
     let template = context.node.call(|core, now| {
@@ -211,8 +218,8 @@ pub(super) async fn getblocktemplate(context: &Context, arguments: &Arguments) -
 }
 
 /// Fails if the node's clock is so far behind the chain that it would refuse every new block.
-pub(super) async fn check_clock(context: &Context) -> Result<()> {
-    match context.node.call(|core, now| core.node.chain_ahead(now)).await? {
+pub(super) fn check_clock(node: &Node, now: Timestamp) -> Result<()> {
+    match node.chain_ahead(now) {
         Some(warning) => {
             Err(RpcError::new(VERIFY_REJECTED, describe_warning(&warning)).with_data(json!({ "rule": "HDR-06" })))
         }

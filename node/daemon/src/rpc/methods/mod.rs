@@ -6,7 +6,7 @@ pub(crate) mod chain;
 mod check;
 pub(crate) mod fate;
 pub(crate) mod fees;
-mod generate;
+pub(super) mod generate;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
