@@ -275,6 +275,29 @@ impl Client {
         serde_json::from_value(result).map_err(|error| self.bad_answer(method, error))
     }
 
+    /// Sends several calls as one batch, and returns their results in the same order.
+    #[doc(hidden)]
+    pub fn call_batch(
+        &self,
+        limit: Duration,
+        calls: Vec<(&str, Vec<Value>)>,
+    ) -> Result<Vec<Result<Value, RpcError>>, ClientError> {
+        const WHAT: &str = "a batch";
+        let requests = (0u64..).zip(calls).map(|(id, (method, params))| Request::new(id, method, params));
+        let requests = Vec::from_iter(requests);
+        let body = serde_json::to_vec(&requests).map_err(|error| self.bad_answer(WHAT, error))?;
+
+        let answer = self.post(limit, WHAT, &body)?;
+        let mut responses: Vec<Response> =
+            serde_json::from_slice(&answer).map_err(|error| self.bad_answer(WHAT, error))?;
+
+        responses.sort_by_key(|response| response.id.as_u64());
+        if !responses.iter().map(|response| response.id.as_u64()).eq((0..requests.len() as u64).map(Some)) {
+            return Err(self.bad_answer(WHAT, "it answers other calls"));
+        }
+        Ok(responses.into_iter().map(|response| response.outcome).collect())
+    }
+
     /// Sends a body, and returns the answer's. Each start of the node has a new cookie, which is then read again.
     fn post(&self, limit: Duration, method: &str, body: &[u8]) -> Result<Vec<u8>, ClientError> {
         let known = || lock(&self.authorization);

@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tally_net::attack::Pace;
 use tally_net::files::{self, Error, Layout};
+use tally_net::network::saved::restore;
+use tally_net::testnet::Outcome;
 use tally_net::web::{TOKEN_BYTES, new_token};
 use tally_primitives::hash::Fingerprint;
 use tally_process::system::{CommandExt, OPENER};
@@ -151,8 +153,21 @@ pub(crate) const CONTROL_LIMIT: Duration = Duration::from_secs(3_600);
 const REPORT_LIMIT: Duration = Duration::from_secs(5);
 
 /// Sends a request to the `up` that uses the directory, and returns its answer or its refusal.
-pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    Client::of(layout)?.post("/api/control", action, CONTROL_LIMIT)
+pub fn ask(layout: &Layout, action: &Action) -> Result<Outcome, Error> {
+    #[derive(Deserialize)]
+    struct Reply {
+        warning: Option<String>,
+        #[serde(flatten)]
+        answer: Answer,
+    }
+
+    let Reply { warning, answer } = Client::of(layout)?.post("/api/control", action, CONTROL_LIMIT)?;
+    Ok(Outcome { answer, warning })
+}
+
+/// Makes that `up` go back to a saved network.
+pub fn restore(layout: &Layout, request: &restore::Request) -> Result<restore::Reply, Error> {
+    Client::of(layout)?.post("/api/restore", request, CONTROL_LIMIT)
 }
 
 /// Makes the `up` that uses the directory save its network as [`Layout::saved`].

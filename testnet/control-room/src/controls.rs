@@ -7,8 +7,10 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
 use tally_net::attack::Pace;
 use tally_net::files::Error;
+use tally_net::network::people;
+use tally_net::network::saved::restore::{Reply, Request};
 use tally_net::nodes::{delay, raw_block};
-use tally_net::testnet::{PayOptions, Testnet};
+use tally_net::testnet::{Outcome, PayOptions, Testnet};
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::filter_commitment::FilterCommitment;
@@ -62,24 +64,29 @@ impl MinerSpeed {
 
 impl Controls {
     /// Carries out a control. If there is a class, it takes those that concern its phones.
-    pub fn run(&self, action: &Action) -> Result<Answer, Error> {
+    pub fn run(&self, action: &Action) -> Result<Outcome, Error> {
         self.hub.note_use();
         let were_cut = self.net.supervisor().wiring().cut.clone();
+        let mut warning = if ends_relay(action) { self.net.settle_if_seeded() } else { None };
 
         let class_answer = self.class.as_ref().and_then(|class| class.control(action));
-        let answer = class_answer.unwrap_or_else(|| self.dispatch(action));
+        let answer = class_answer.unwrap_or_else(|| self.dispatch(action, &mut warning));
         self.show_network();
 
         // Only afterwards, so that the page shows the healed links before the reorg.
         if matches!(action, Action::Heal { .. }) {
             self.net.wait_for_links(|link| were_cut.contains(link));
         }
-        answer
+        let answer = answer?;
+        if begins_relay(action) {
+            warning = warning.or_else(|| self.net.settle_if_seeded());
+        }
+        Ok(Outcome { answer, warning })
     }
 
-    fn dispatch(&self, action: &Action) -> Result<Answer, Error> {
+    fn dispatch(&self, action: &Action, warning: &mut Option<String>) -> Result<Answer, Error> {
         match action {
-            Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1)),
+            Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1), warning),
             Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
                 self.pay(from, to, amount, pay_options(action))
             }
@@ -212,7 +219,26 @@ impl Controls {
         if is_running(&self.net.layout) {
             return Err(attack_runs());
         }
+        self.net.settle_if_seeded();
         self.net.save()
+    }
+
+    /// Takes the network back to a saved state, unless it is under attack or has a class.
+    pub fn restore(&self, request: &Request) -> Result<Reply, Error> {
+        if is_running(&self.net.layout) {
+            return Err(attack_runs());
+        }
+        if self.class.is_some() {
+            let error = Error::other("a class is open, and its phones would bring the old chain back");
+            return Err(error.with_hint("end the class with `testnet down`, and restore the network then"));
+        }
+
+        self.hub.note_use();
+        let reply = self.net.restore(request, || {
+            self.rush_hour.end();
+            self.hub.start_again(&people::all(&self.net.layout, &self.net.settings).unwrap_or_default());
+        })?;
+        self.resume().map(|()| reply)
     }
 
     /// Continues a saved network: the page learns the hash rates, and an attack the speed of the miners.
@@ -224,12 +250,14 @@ impl Controls {
         self.set_speed(speed)
     }
 
-    fn mine(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
+    fn mine(&self, name: &str, blocks: u32, warning: &mut Option<String>) -> Result<Answer, Error> {
         // The crowd pays between any two blocks, so the caller must ask again for the others.
-        let blocks = if self.rush_hour.is_on() { blocks.min(1) } else { blocks };
+        let most = if self.rush_hour.is_on() { 1 } else { blocks };
         self.rush_hour.cap(name);
 
-        let answer = self.net.generate(name, blocks)?;
+        let outcome = self.net.generate_at_most(name, blocks, most)?;
+        let answer = outcome.answer;
+        *warning = outcome.warning;
         if let Answer::Mined { hash, blocks, .. } = answer {
             self.hub.with(|model, _| model.ordered(hash, blocks));
         }
@@ -406,6 +434,18 @@ impl Controls {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Whether a control keeps blocks and payments that are on their way from arriving.
+fn ends_relay(action: &Action) -> bool {
+    let breaks_link = matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Partition { .. });
+    breaks_link || matches!(action, Action::Kill { .. } | Action::Restart { .. } | Action::Upgrade { .. })
+}
+
+/// Whether nodes exchange blocks and payments after a control.
+fn begins_relay(action: &Action) -> bool {
+    let starts_node = matches!(action, Action::Start { .. } | Action::Restart { .. } | Action::Upgrade { .. });
+    starts_node || matches!(action, Action::Heal { .. } | Action::Slow { .. })
 }
 
 fn pay_options(action: &Action) -> PayOptions<'_> {

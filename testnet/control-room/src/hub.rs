@@ -4,19 +4,20 @@
 //! request. At other times it follows the nodes' events, and hardly polls.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use tally_net::files::Layout;
-use tally_net::network::{Clock, NodeState};
+use tally_net::network::{Clock, NodeState, Person};
 use tally_net::nodes::{Health, client_with};
 use tally_primitives::owners::Owners;
 use tally_primitives::sync::lock;
 use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Auth, Client};
-use tally_stage::model::Event;
+use tally_stage::model::{Event, WalletView};
 use tally_stage::view_model::{Setup, ViewModel};
+use tally_testnet_core::topology;
 use tokio::sync::{Notify, broadcast};
 use tokio::time::{sleep, timeout};
 
@@ -49,6 +50,8 @@ pub(crate) struct Hub {
     use_began: Notify,
     /// Wakes the thread in [`Hub::wait_for_page`]. It belongs to the lock of `model`.
     page_opened: Condvar,
+    /// How often the network has gone back to a saved state. It changes under the lock of `model`.
+    restores: AtomicU32,
     is_closing: AtomicBool,
     pub clock: Clock,
 }
@@ -66,6 +69,7 @@ impl Hub {
             last_use: Mutex::default(),
             use_began: Notify::new(),
             page_opened: Condvar::new(),
+            restores: AtomicU32::new(0),
             is_closing: AtomicBool::new(false),
             clock: Clock::default(),
         })
@@ -75,6 +79,23 @@ impl Hub {
     pub fn with<R>(&self, action: impl FnOnce(&mut ViewModel, u64) -> R) -> R {
         let now_ms = self.clock.now_ms();
         action(&mut lock(&self.model), now_ms)
+    }
+
+    /// Forgets what the nodes have reported, because they go back to a saved state with these people.
+    pub fn start_again(&self, people: &[Person]) {
+        let wallets = wallet_views(people, self.nodes().len());
+        self.with(|model, now_ms| {
+            self.restores.fetch_add(1, Ordering::Relaxed);
+            model.start_again(now_ms);
+            model.set_wallets(wallets);
+            *lock(&self.journal) = Journal::default();
+        });
+        lock(&self.warnings).clear();
+    }
+
+    /// What an observer has read before this number changed is about another chain.
+    pub fn restores(&self) -> u32 {
+        self.restores.load(Ordering::Relaxed)
     }
 
     /// Call this if the network has a directory on this machine.
@@ -222,6 +243,14 @@ impl Hub {
             (json(&[state]), self.batches.subscribe())
         })
     }
+}
+
+/// The people, each with their home node. The balances are asked for later.
+pub(crate) fn wallet_views(people: &[Person], nodes: usize) -> Vec<WalletView> {
+    let view = |(index, person): (usize, &Person)| {
+        WalletView::new(person.name.clone(), person.address.clone(), topology::home(index, nodes))
+    };
+    people.iter().enumerate().map(view).collect()
 }
 
 fn json(events: &[Event]) -> Arc<str> {

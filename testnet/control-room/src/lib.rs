@@ -21,6 +21,7 @@
 //! | [`class`] | the phones of a class: all that the control room knows of the course |
 //! | [`controls`] | carries out each control |
 //! | [`scene`] | undoes what a scene of the page has changed |
+//! | [`queue`] | lets controls wait for their turn |
 //! | [`explorers`] | the nodes' explorers below the room's address |
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
@@ -40,6 +41,7 @@ mod listen;
 mod money;
 mod monitor;
 mod observe;
+mod queue;
 pub mod remote;
 mod room;
 mod rush_hour;

@@ -139,6 +139,8 @@ impl Observer {
 
 struct Session<'a> {
     observer: &'a Observer,
+    /// [`Hub::restores`] when the session began.
+    restores: u32,
     client: Client,
     socket: WebSocket<TcpStream>,
     asked: Instant,
@@ -156,6 +158,7 @@ struct Session<'a> {
 
 impl<'a> Session<'a> {
     fn open(observer: &'a Observer, addresses: Addresses, auth: Auth) -> Result<Session<'a>, Over> {
+        let restores = observer.hub.restores();
         let socket = subscribe(&addresses, &user_password(&auth)?)?;
         let client = client_with(&addresses, auth);
         if let Some(identity) = client.network_info()?.node_id {
@@ -164,6 +167,7 @@ impl<'a> Session<'a> {
         let now = Instant::now();
         Ok(Session {
             observer,
+            restores,
             client,
             socket,
             asked: now,
@@ -205,6 +209,12 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    /// Changes the view model. Fails if the network was restored, because events of the old chain may still be unread.
+    fn update<R>(&self, change: impl FnOnce(&mut ViewModel, u64) -> R) -> Result<R, Over> {
+        let hub = &self.observer.hub;
+        hub.with(|model, now_ms| (hub.restores() == self.restores).then(|| change(model, now_ms))).ok_or(Over)
+    }
+
     fn handle(&mut self, event: Event) -> Result<(), Over> {
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
         match &event {
@@ -218,13 +228,13 @@ impl<'a> Session<'a> {
         }
 
         let details = self.read_ahead(&event)?;
-        let ask = self.observer.hub.with(|model, now_ms| {
+        let ask = self.update(|model, now_ms| {
             let ask = model.hear(self.observer.index, &event, now_ms);
             if let Some(details) = &details {
                 details.show(model);
             }
             ask
-        });
+        })?;
 
         match ask {
             Some(Ask::Block(hash, height)) if self.wants(&hash, height) => self.describe(hash)?,
@@ -335,8 +345,7 @@ impl<'a> Session<'a> {
             deployments: self.deployments()?,
         };
         self.observer.hub.set_warnings(self.observer.index, chain.warnings);
-        self.observer.hub.with(|model, _| model.report(self.observer.index, &report));
-        Ok(())
+        self.update(|model, _| model.report(self.observer.index, &report))
     }
 
     /// Released versions do not know the method, and no new rules.
@@ -394,7 +403,7 @@ impl<'a> Session<'a> {
         for (txid, entry) in entries.iter().rev().take(PAYMENTS_AT_ONCE).rev() {
             let size = u32::try_from(entry.vsize).unwrap_or(u32::MAX);
             let node = self.observer.index;
-            self.observer.hub.with(|model, now_ms| model.waiting(node, *txid, entry.fees.base, size, now_ms));
+            self.update(|model, now_ms| model.waiting(node, *txid, entry.fees.base, size, now_ms))?;
         }
         Ok(())
     }
@@ -416,7 +425,7 @@ impl<'a> Session<'a> {
             };
             let block = self.read(&hash).inspect_err(|_| self.not_described(&hash))?;
             let below = Height::new(block.height.get().saturating_sub(1));
-            self.observer.hub.with(|model, now_ms| model.block(&block, now_ms));
+            self.update(|model, now_ms| model.block(&block, now_ms))?;
             next = block.prev.filter(|prev| self.wants(prev, below));
         }
         // The others are found by `ask_for_branches`.

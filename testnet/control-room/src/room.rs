@@ -8,11 +8,11 @@ use tally_net::network::{Person, Settings, State, people, rules};
 use tally_net::testnet::{Survey, Testnet};
 use tally_process::threads;
 use tally_rpc::client::Auth;
-use tally_stage::model::{NetworkView, WalletView};
+use tally_stage::model::NetworkView;
 use tally_stage::view_model::Setup;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::NetworkState;
-use tally_testnet_core::topology::{self, Link};
+use tally_testnet_core::topology::Link;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::server::ServerCertificate;
 use tally_web::site::SiteUrl;
@@ -22,7 +22,7 @@ use crate::attack::AttackProcess;
 use crate::bump::Bumper;
 use crate::class::{Class, ClassPlan};
 use crate::controls::Controls;
-use crate::hub::Hub;
+use crate::hub::{Hub, wallet_views};
 use crate::money::Money;
 use crate::observe::observe;
 use crate::rush_hour::RushHour;
@@ -92,7 +92,7 @@ impl ControlRoom {
         Ok(room)
     }
 
-    /// Call this once if the network was saved elsewhere.
+    /// Call this once. A saved or seeded network may start with cut links and paused miners.
     pub fn resume(&self) -> Result<(), Error> {
         self.controls.resume()
     }
@@ -113,8 +113,7 @@ impl ControlRoom {
 
     /// Call this when nodes started, ended, or changed their addresses, or when people came.
     pub fn network_changed(&self, state: &State, people: &[Person]) {
-        let wallets = wallet_views(people, state.nodes.len());
-        self.controls.hub.with(|model, _| model.set_wallets(wallets));
+        self.controls.hub.with(|model, _| model.set_wallets(wallet_views(people, state.nodes.len())));
         if let Some(class) = &self.controls.class {
             class.set_network(&state.nodes, people);
         }
@@ -191,12 +190,4 @@ fn setup(layout: &Layout, settings: &Settings, state: &State, links: Vec<Link>) 
         links,
         wallets: wallet_views(&people::all(layout, settings)?, state.nodes.len()),
     })
-}
-
-/// The people, each with their home node. The balances are asked for later.
-fn wallet_views(people: &[Person], nodes: usize) -> Vec<WalletView> {
-    let view = |(index, person): (usize, &Person)| {
-        WalletView::new(person.name.clone(), person.address.clone(), topology::home(index, nodes))
-    };
-    people.iter().enumerate().map(view).collect()
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_net::files::Error;
+use tally_net::testnet::Outcome;
 use tally_primitives::sync::lock;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
@@ -65,7 +66,7 @@ impl Scene {
     }
 
     /// Carries out a control of the scene or of the user.
-    pub fn run(&self, controls: &Controls, action: &Action, is_of_scene: bool) -> Result<Answer, Error> {
+    pub fn run(&self, controls: &Controls, action: &Action, is_of_scene: bool) -> Result<Outcome, Error> {
         let changes_links =
             matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Heal { .. } | Action::Partition { .. });
         if !changes_links && !matches!(action, Action::Speed { .. } | Action::Attack { .. }) {
@@ -74,16 +75,16 @@ impl Scene {
 
         let mut changes = lock(&self.changes);
         let before = Settings::of(controls);
-        let answer = controls.run(action);
+        let outcome = controls.run(action);
         let after = Settings::of(controls);
 
         if is_of_scene {
             changes.record(&before, &after);
-            changes.has_attacked |= matches!(answer, Ok(Answer::Attack { .. }));
-        } else if answer.is_ok() {
+            changes.has_attacked |= matches!(outcome, Ok(Outcome { answer: Answer::Attack { .. }, .. }));
+        } else if outcome.is_ok() {
             changes.overrule(action, &before, &after);
         }
-        answer
+        outcome
     }
 
     fn undo_if_deserted(&self, controls: &Controls, limit: Duration) {
@@ -99,9 +100,9 @@ impl Scene {
     }
 }
 
-fn run_for_scene(controls: &Controls, action: &Action) -> Result<Answer, Error> {
+fn run_for_scene(controls: &Controls, action: &Action) -> Result<Outcome, Error> {
     match action {
-        Action::StopAttack {} => controls.stop_own_attack(),
+        Action::StopAttack {} => controls.stop_own_attack().map(|answer| Outcome { answer, warning: None }),
         _ => controls.run(action),
     }
 }

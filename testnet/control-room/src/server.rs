@@ -20,6 +20,7 @@ use axum::{Extension, Json, Router};
 use futures_util::stream;
 use maud::{DOCTYPE, PreEscaped, html};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_net::files::Error;
 use tally_primitives::hash::BlockHash;
@@ -44,6 +45,7 @@ use super::explorers::{self, Audience, ForwardedLinks};
 use super::visitors::Visitors;
 use crate::class;
 use crate::hub::Hub;
+use crate::queue::{Priority, Queue};
 use crate::scene::{OpenPage, PageId, Scene};
 
 const BATCH: Duration = Duration::from_millis(80);
@@ -74,8 +76,6 @@ const KEPT_PLACES: usize = MAX_PAGES / 2;
 
 /// An idle connection is closed after this time, or when another needs its slot. No control takes longer.
 const IDLE_LIMIT: Duration = crate::access::CONTROL_LIMIT;
-
-const CONTROLS_AT_ONCE: usize = 8;
 
 /// Requests for single blocks need no token. They have places of their own, so that they cannot delay controls.
 const BLOCKS_AT_ONCE: usize = 8;
@@ -111,7 +111,7 @@ struct App {
     /// `None` if everybody may look.
     door: Option<Door>,
     pages: Arc<Semaphore>,
-    controls_at_once: Arc<Semaphore>,
+    queue: Arc<Queue>,
     blocks_at_once: Arc<Semaphore>,
 }
 
@@ -156,7 +156,8 @@ impl Server {
         certificate: Option<ServerCertificate>,
     ) -> Result<Server, Error> {
         let places = |count| Arc::new(Semaphore::new(count));
-        let (pages, controls_at_once) = (places(MAX_PAGES), places(CONTROLS_AT_ONCE));
+        let pages = places(MAX_PAGES);
+        let queue = Arc::new(Queue::new());
         let (hub, blocks_at_once) = (Arc::clone(hub), places(BLOCKS_AT_ONCE));
 
         let failed = |source| Error::Web { address, source };
@@ -170,7 +171,7 @@ impl Server {
             _ => Audience::of_open_room(address, &token)?,
         };
         let scene = Arc::default();
-        let app = App { address, hub, controls, scene, hosts, token, door, pages, controls_at_once, blocks_at_once };
+        let app = App { address, hub, controls, scene, hosts, token, door, pages, queue, blocks_at_once };
 
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let url = format!("{}://{address}", if certificate.is_some() { "https" } else { "http" });
@@ -224,6 +225,7 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
         .route("/api/attack", post(attack))
         .route("/api/scene/{page}", post(scene).delete(scene))
         .route("/api/save", post(save))
+        .route("/api/restore", post(restore))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(app)
         .merge(explorers::routes(Arc::clone(&hub), audience));
@@ -298,7 +300,7 @@ async fn scene(State(app): State<App>, Path(page): Path<PageId>, request: Reques
         }
         Ok(json!({ "ok": true }))
     };
-    carry_out(&app, work).await
+    carry_out(&app, Priority::Urgent, work).await
 }
 
 async fn state(State(app): State<App>, request: Parts) -> Response {
@@ -465,7 +467,19 @@ async fn save(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
     };
-    carry_out(&app, move || controls.save().map(|()| json!({ "ok": true }))).await
+    carry_out(&app, Priority::Exclusive, move || controls.save().map(|()| json!({ "ok": true }))).await
+}
+
+/// `POST /api/restore`, for `testnet restore`. That command has unpacked the file in the network's directory, so a
+/// client cannot name any other.
+async fn restore(State(app): State<App>, request: Request) -> Response {
+    let Some(controls) = controls_for(&app, request.headers()) else {
+        return refuse_stranger(&app, request).await;
+    };
+    match read_json(request).await {
+        Ok(request) => carry_out(&app, Priority::Exclusive, move || Ok(json!(controls.restore(&request)?))).await,
+        Err(refusal) => refusal,
+    }
 }
 
 /// `POST /api/attack`: an attack reports its state, or `null` if that has not changed. It gets the miners' `speed` and
@@ -491,21 +505,43 @@ async fn control(State(app): State<App>, request: Request) -> Response {
     };
     let is_of_scene = request.headers().contains_key(SCENE_HEADER);
     let scene = Arc::clone(&app.scene);
-    let action: Action = match timeout(BODY_LIMIT, Json::<Action>::from_request(request, &())).await {
-        Ok(Ok(Json(action))) => action,
-        Ok(Err(rejection)) => return refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2),
-        Err(_) => return refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1),
+    let action: Action = match read_json(request).await {
+        Ok(action) => action,
+        Err(refusal) => return refusal,
     };
-    carry_out(&app, move || Ok(action.reply(&scene.run(&controls, &action, is_of_scene)?))).await
+
+    let priority = Priority::of(&action);
+    let work = move || {
+        let outcome = scene.run(&controls, &action, is_of_scene)?;
+        let mut reply = action.reply(&outcome.answer);
+        if let Some(warning) = outcome.warning {
+            reply["warning"] = json!(warning);
+        }
+        Ok(reply)
+    };
+    carry_out(&app, priority, work).await
 }
 
-/// Does the work of a control, and answers with its result.
-async fn carry_out(app: &App, work: impl FnOnce() -> Result<Value, Error> + Send + 'static) -> Response {
-    let Ok(place) = Arc::clone(&app.controls_at_once).try_acquire_owned() else {
-        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many controls at the same time", None, 1);
+async fn read_json<T: DeserializeOwned>(request: Request) -> Result<T, Response> {
+    match timeout(BODY_LIMIT, Json::<T>::from_request(request, &())).await {
+        Ok(Ok(Json(value))) => Ok(value),
+        Ok(Err(rejection)) => Err(refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2)),
+        Err(_) => Err(refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1)),
+    }
+}
+
+/// Does the work of a control when it is its turn, and answers with its result.
+async fn carry_out(
+    app: &App,
+    priority: Priority,
+    work: impl FnOnce() -> Result<Value, Error> + Send + 'static,
+) -> Response {
+    let Some(turn) = app.queue.turn(priority).await else {
+        let hint = "this one was not carried out; send it again later";
+        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many controls wait for their turn", Some(hint), 1);
     };
     let done = tokio::task::spawn_blocking(move || {
-        let _place = place;
+        let _turn = turn;
         work()
     });
     match done.await {

@@ -29,6 +29,9 @@ pub struct NetworkState {
     /// Nodes on which `setban` keeps all others out, each with the banned address.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub banning: BTreeMap<usize, String>,
+    /// How long the nodes' miners need for a block on average, in milliseconds, if that is far from the spacing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace_ms: Option<u64>,
 }
 
 /// How the chains of the nodes that answer relate to each other.
@@ -56,6 +59,9 @@ pub enum Agreement {
         branches: Vec<RefusedBranch>,
     },
 }
+
+/// Within this many blocks, the difficulty changes little.
+const PACE_BLOCKS: u32 = 16;
 
 /// In place of a rule: the refusers were told that the block is invalid.
 pub const INVALIDATED: &str = "invalidateblock";
@@ -139,6 +145,7 @@ impl NetworkState {
             cut_links,
             own_programs: Vec::new(),
             banning: BTreeMap::new(),
+            pace_ms: None,
         }
     }
 
@@ -220,6 +227,16 @@ impl NetworkState {
         groups.iter().find(|group| group.nodes.contains(&node)).map(|group| group.height)
     }
 
+    /// A node's last height for which [`NetworkState::lines_without_height`] are true. `None` if any height will do.
+    pub fn holds_up_to(&self, node: usize) -> Option<Height> {
+        match (&self.agreement, self.mining) {
+            (Agreement::InSync(group), Mining::Running { .. }) => {
+                Some(Height::new(group.height.get().next_multiple_of(PACE_BLOCKS)).saturating_add(PACE_BLOCKS))
+            }
+            _ => self.named_height(node),
+        }
+    }
+
     pub fn headline(&self) -> Sentence {
         let no_answer = || Sentence::new("condition.no-answer", Value::Null);
         match &self.agreement {
@@ -245,11 +262,15 @@ impl NetworkState {
     fn in_sync(&self, group: &Group, height: Value) -> Sentence {
         let count = group.nodes.len();
 
-        match self.mining {
-            Mining::Running { spacing_seconds } => Sentence::new(
+        match (self.mining, self.pace_ms) {
+            (Mining::Running { spacing_seconds }, None) => Sentence::new(
                 "condition.mining",
                 json!({ "count": count, "height": height, "seconds": spacing_seconds }),
             ),
+            (Mining::Running { .. }, Some(pace_ms)) => {
+                let seconds = if pace_ms % 1_000 == 0 { json!(pace_ms / 1_000) } else { json!(pace_ms as f64 / 1e3) };
+                Sentence::new("condition.pace", json!({ "count": count, "height": height, "seconds": seconds }))
+            }
             _ => Sentence::new("condition.in-sync", json!({ "count": count, "height": height })),
         }
     }

@@ -12,6 +12,7 @@ use crate::files::holder::{Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
+use crate::network::saved::{UNPACKING, replacement};
 use crate::network::{self, people, rules, wallets};
 use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended, signal};
 
@@ -104,8 +105,8 @@ pub fn stop_nodes_in(dir: &Path) -> usize {
     end_ours(&layout, NODE_LIMIT).len()
 }
 
-/// Stops nodes that no `up` looks after, and removes the files that say that something runs. Works without the state
-/// file, which may be damaged.
+/// Stops nodes that no `up` looks after, removes the files that say that something runs, and completes an interrupted
+/// restore. Works without the state file, which may be damaged.
 pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
     require_ended(layout)?;
@@ -120,6 +121,9 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
         files::remove_if_there(&path)?;
     }
     files::remove_all(&layout.programs())?;
+
+    replacement::finish(layout)?;
+    files::remove_all(&layout.dir().join(UNPACKING))?;
     Ok(ended.len())
 }
 
@@ -145,6 +149,8 @@ fn node_names(layout: &Layout) -> Result<Vec<String>, Error> {
 
 /// Removes the chain, which is every node's directory, and the payment channels on it.
 pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
+    replacement::forget(layout)?;
+
     let nodes = node_names(layout)?.into_iter().map(|name| layout.node_dir(&name));
     let renamed = layout.dir().join(DELETING);
     files::remove_all(&renamed)?;

@@ -184,6 +184,16 @@ impl ViewModel {
         }
     }
 
+    /// Forgets the chain, the payments and the people, because the network has gone back to a saved state. Solved
+    /// missions stay solved. The pages get the whole state.
+    pub fn start_again(&mut self, now_ms: u64) {
+        let mut fresh = ViewModel::new(Setup { wallets: Vec::new(), ..self.setup.clone() });
+        fresh.missions.views = std::mem::take(&mut self.missions.views);
+        fresh.opened_ms = now_ms;
+        fresh.changes.all = true;
+        *self = fresh;
+    }
+
     /// Call this when a node starts or ends. The three values are `None` for a node that does not run.
     pub fn process(&mut self, node: usize, pid: Option<u32>, listen: Option<SocketAddr>, web: Option<String>) {
         let Some(view) = self.nodes.get(node) else {

@@ -189,7 +189,7 @@ pub(super) fn poll(
 pub(super) struct Condition {
     pub lines: Vec<String>,
     can_mine: bool,
-    /// The heights that the lines name, by node.
+    /// By node: the last height for which the lines hold.
     #[serde(default)]
     pub heights: BTreeMap<String, Height>,
 }

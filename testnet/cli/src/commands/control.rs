@@ -117,6 +117,9 @@ Examples:
   testnet mine node-2              mine one block with node-2
   testnet mine node-2 100          mine 100 blocks with it
 
+It first waits for the blocks and payments that are on their way to the node, and returns when the other nodes have \
+the last block. It does not wait across cut or slow links.
+
 With each of these blocks the date of all nodes moves on by the usual time between blocks. So the difficulty does \
 not rise, and a coin that is locked for 1,000 blocks can be spent within a minute or two.")]
 pub struct MineArgs {

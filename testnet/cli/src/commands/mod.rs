@@ -14,7 +14,9 @@ mod nodes;
 mod open;
 mod people;
 mod requests;
+mod reset;
 mod restart;
+mod restore;
 mod rpc;
 mod save;
 mod status;
@@ -53,8 +55,10 @@ use examine::ExamineArgs;
 use logs::LogsArgs;
 use mission::MissionArgs;
 use open::OpenArgs;
-use people::{PersonArgs, ResetArgs};
+use people::PersonArgs;
+use reset::ResetArgs;
 use restart::RestartArgs;
+use restore::RestoreArgs;
 use rpc::RpcArgs;
 use save::SaveArgs;
 use token::TokenArgs;
@@ -79,7 +83,7 @@ fn hint(error: &Error, arguments: &[OsString]) -> Option<String> {
 
     // Nobody should delete another network's chain by copying a line.
     let mut words = arguments.get(1..).unwrap_or_default().to_vec();
-    if words.first().is_some_and(|command| command == "reset") {
+    if words.first().is_some_and(|command| command == "reset" || command == "restore") {
         words = vec!["status".into()];
     }
     let command_for = |dir: &Path| (dir != here).then(|| format!("testnet {}", elsewhere::with_dir(&words, dir)));
@@ -107,7 +111,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Args, Error> {
 
 /// Every command is in one group.
 const GROUPS: &Groups = &[
-    ("Run a network", &["up", "status", "down", "reset", "save"]),
+    ("Run a network", &["up", "status", "down", "reset", "save", "restore"]),
     ("Look inside", &["open", "logs", "rpc"]),
     ("Pay and mine", &["pay", "person", "mine", "crowd", "speed", "limit"]),
     (
@@ -131,7 +135,7 @@ Examples:
   testnet mine --blocks 100        mine 100 blocks now
   testnet partition node-1 node-2  split the network; each side mines its own chain until `testnet heal`
   testnet reset                    start a new chain for the same people
-  testnet save lesson.tar.gz       save everything as one file; `testnet up --from` continues it
+  testnet save lesson.tar.gz       save everything as one file; `testnet restore` goes back to it
   testnet down --delete            stop the network, and delete its chain and wallets
   testnet mission                  list tasks to try, and check them
   testnet lab worlds               simulate 200 random networks with faults
@@ -195,6 +199,8 @@ Exit codes: 3 not enough funds, 4 refused by the node, 5 no node reachable.")]
     Token(TokenArgs),
     /// Save the whole network as one file, to continue it later or on another machine
     Save(SaveArgs),
+    /// Take the network back to a file of `save`
+    Restore(RestoreArgs),
     /// Set the hash rate of a node's miner
     #[command(after_help = "\
 Examples:
@@ -333,9 +339,10 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Status(args) => return status::run(&args),
         Command::Down(args) => return down::run(&args),
         Command::Person(args) => return people::add_person(&args),
-        Command::Reset(args) => return people::reset(&args),
+        Command::Reset(args) => return reset::run(&args),
         Command::Token(args) => return token::run(&args),
         Command::Save(args) => return save::run(&args),
+        Command::Restore(args) => return restore::run(&args),
         Command::Attack(args) => return attack::run(&args),
         Command::Mission(args) => return mission::run(&args),
         Command::Watch(args) => return remote::run(&args),

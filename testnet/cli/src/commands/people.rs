@@ -1,20 +1,15 @@
 //! `testnet person` adds a person with a wallet and money; `pay`, `up` and the control room then know the name.
-//! `testnet reset` starts a new chain for the same people, with the same addresses and settings.
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
-use tally_class::bridge;
-use tally_net::cleanup::{clean_up, delete_nodes, take_over_to};
-use tally_net::files::holder::{Holder, StopRequest};
-use tally_net::files::{self, Error, FIRST_OWNERS, Layout, MINER, PEOPLE};
+use tally_net::files::{Error, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
-use tally_net::network::{self, Programs, Settings, State, Wallet, rules, wallets};
-use tally_net::terminal::{print_done, print_json, print_line};
+use tally_net::network::seed::Seed;
+use tally_net::network::{Programs, Settings, State, Wallet, wallets};
+use tally_net::terminal::print_done;
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
-use tally_process::shell;
-use tally_process::tally::typed;
 
 use super::CommonArgs;
 
@@ -96,7 +91,10 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
 fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) -> Result<Added, Error> {
     let wallet = Wallet::of(&programs.wallet, layout, name);
     let is_made_here = !layout.wallet(name).exists();
-    let address = if is_made_here { wallet.create()? } else { wallet.by_way_of(&state.nodes, 0).address()? };
+    let address = match is_made_here {
+        true => wallet.create_with(Seed::of_network(layout))?,
+        false => wallet.by_way_of(&state.nodes, 0).address()?,
+    };
     Ok(Added { address, given: Amount::ZERO, is_made_here })
 }
 
@@ -168,73 +166,4 @@ fn in_words(introduced: &Introduced, is_new: bool) -> String {
         (true, Some(from)) => format!("{name} has a wallet, and {amount} TALLY from {from} with the next block"),
         (false, Some(from)) => format!("{name} gets {amount} TALLY more from {from} with the next block"),
     }
-}
-
-#[derive(Clone, Debug, ClapArgs)]
-#[command(after_help = "\
-Examples:
-  testnet reset                    stop the network; the next `testnet up` starts a new chain
-  testnet reset --spacing 10       the same, with a block every 10 seconds
-
-Wallets, addresses and settings stay. Everybody gets the money that they had at first. The seats of a class become free.")]
-pub struct ResetArgs {
-    /// Seconds between blocks of the new chain [default: as before]
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=3600))]
-    pub spacing: Option<u32>,
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
-
-#[derive(Serialize)]
-struct Reset {
-    people: Vec<String>,
-    spacing_seconds: u32,
-}
-
-pub fn reset(args: &ResetArgs) -> Result<(), Error> {
-    let layout = args.common.dir.open_here()?;
-    network::refuse_strangers(&layout)?;
-    let mut settings = Settings::of_existing(&layout)?;
-    let old = rules::load(&layout)?;
-    // A damaged file is reported before anything stops.
-    people::added(&layout)?;
-    bridge::check_saved(&layout)?;
-    let programs = Programs::find()?;
-    refuse_temporary(&layout)?;
-
-    let lock = take_over_to(&layout, StopRequest::DeleteChain)?;
-    clean_up(&layout)?;
-    let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
-    let spacing_seconds = params.spacing_seconds;
-    for name in FIRST_OWNERS {
-        Wallet::of(&programs.wallet, &layout, name).renew()?;
-    }
-    let params = network::with_money(params, &layout, &programs.wallet, [&settings.alice, &settings.bob])?;
-    // If this is interrupted, the next `up` starts either the old chain from its genesis block or the new one.
-    delete_nodes(&layout)?;
-    files::replace(&layout.network_file(), &params.to_toml())?;
-    settings.clock_ahead_seconds = 0;
-    settings.save(&layout)?;
-    bridge::free_seats(&layout)?;
-    drop(lock);
-    let people: Vec<String> = people::all(&layout, &settings)?.into_iter().map(|person| person.name).collect();
-    if args.common.json {
-        return print_json(&Reset { people, spacing_seconds });
-    }
-    let dir = shell::word(layout.dir());
-    let names = people.join(", ");
-    print_line(&format!(
-        "the chain in {dir} is deleted; the next `{} up` starts a new one for {names}",
-        typed("testnet")
-    ))
-}
-
-/// A reset keeps the wallets, but `up --delete` deletes them as soon as it stops.
-fn refuse_temporary(layout: &Layout) -> Result<(), Error> {
-    let options = Holder::load(layout).and_then(|holder| holder.options).unwrap_or_default();
-    if options.contains_key("--delete") && layout.is_locked()? {
-        let error = Error::other("this network runs with --delete, so stopping it would also delete its wallets");
-        return Err(error.with_hint("`testnet save FILE` keeps it, and `testnet down` deletes it"));
-    }
-    Ok(())
 }

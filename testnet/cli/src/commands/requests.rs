@@ -26,8 +26,13 @@ pub const UP_IS_SILENT: &str = "note: `testnet up` does not answer; if you press
 /// Whether a request was sent, and has no answer yet.
 static IS_PENDING: AtomicBool = AtomicBool::new(false);
 
+/// Sends a control, and prints its warning.
 pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    send(layout, || access::ask(layout, action))
+    let outcome = send(layout, || access::ask(layout, action))?;
+    if let Some(warning) = outcome.warning {
+        say(&format!("warning: {warning}"));
+    }
+    Ok(outcome.answer)
 }
 
 /// Sends a request that changes something, as soon as `up` answers.

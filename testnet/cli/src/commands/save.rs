@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_net::files::{self, Error, Layout};
+use tally_net::network::saved::replacement;
 use tally_net::network::{Conditions, Settings, saved};
 use tally_net::nodes::our_processes;
 use tally_net::terminal::{Interrupts, print_done};
@@ -22,6 +23,7 @@ use super::{CommonArgs, requests};
 #[command(after_help = "\
 Examples:
   testnet save lesson.tar.gz                   save the network; if it runs, its nodes stop for a moment
+  testnet restore lesson.tar.gz                take it back to that state
   testnet up --from lesson.tar.gz --dir new    continue it in an empty directory, also on another machine
 
 The file contains the secrets of the network's wallets: everybody who has the file can spend their coins. It has no token of the control room.")]
@@ -42,7 +44,7 @@ struct Saved<'a> {
 
 pub fn run(args: &SaveArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
-    let settings = Settings::of_existing(&layout)?;
+    Settings::of_existing(&layout)?;
     saved::refuse_to_replace(&args.file)?;
     match layout.lock(Duration::ZERO) {
         Ok(_lock) => {
@@ -50,7 +52,8 @@ pub fn run(args: &SaveArgs) -> Result<(), Error> {
                 return Err(Error::Orphans { dir: layout.dir().to_owned() });
             }
             let interrupts = Interrupts::catch()?;
-            let conditions = Conditions::of_stopped(&settings);
+            replacement::finish(&layout)?;
+            let conditions = Conditions::of_next_start(&layout, &Settings::of_existing(&layout)?);
             saved::save(&layout, &conditions, &args.file, &|| interrupts.pause(Duration::ZERO))?;
         }
         Err(Error::InUse { .. }) => save_running(&layout, &args.file)?,

@@ -1244,6 +1244,7 @@ export const de = {
     "hint.copy-again": "den ganzen Link noch einmal kopieren",
 
     "condition.mining": "{count|# Knoten ist|# Knoten sind synchron} bei Block {height} und {count|findet|finden} alle {seconds} s einen Block.",
+    "condition.pace": "{count|# Knoten ist|# Knoten sind synchron} bei Block {height}. Bei dieser Schwierigkeit und Hashrate {count|findet er|finden sie} alle {seconds} s einen Block.",
     "condition.in-sync": "{count|# Knoten ist|# Knoten sind synchron} bei Block {height}.",
     "condition.no-answer": "Kein Knoten antwortet.",
     "condition.split": "Geteilt: {sides}.",

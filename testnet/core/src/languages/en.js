@@ -1244,6 +1244,7 @@ export const en = {
     "hint.copy-again": "copy the whole link again",
 
     "condition.mining": "{count|# node is|# nodes are in sync} at block {height}, and {count|mines|mine} a block every {seconds} s.",
+    "condition.pace": "{count|# node is|# nodes are in sync} at block {height}. At this difficulty and hash rate, {count|it mines|they mine} a block every {seconds} s.",
     "condition.in-sync": "{count|# node is|# nodes are in sync} at block {height}.",
     "condition.no-answer": "No node answers.",
     "condition.split": "Split: {sides}.",

@@ -7,6 +7,7 @@ use tally_process::files::final_name;
 use tally_process::testnet::{TRUST_FILE, address_list};
 
 use super::saved::UNPACKING;
+use super::saved::replacement::RESTORING;
 use super::{people, wallets};
 use crate::files::holder::{HOLDER_FILE, STOP_FILE};
 use crate::files::{FIRST_OWNERS, Layout};
@@ -24,7 +25,7 @@ pub(crate) fn is_leftover(layout: &Layout, name: &str) -> bool {
 /// Whether only our programs choose such a name. Other leftovers are deleted only together with a network.
 pub(crate) fn is_unmistakable(layout: &Layout, name: &str) -> bool {
     if layout.dir().join(name).is_dir() {
-        return [UNPACKING, DELETING].contains(&name);
+        return [UNPACKING, RESTORING, DELETING].contains(&name);
     }
     if let Some(name) = final_name(name) {
         return wallets::owner_of(name).is_some() || BESIDE_LOCK.contains(&name) || is_own_file(layout, name);

@@ -6,6 +6,8 @@ pub mod people;
 pub mod programs;
 pub mod rules;
 pub mod saved;
+#[doc(hidden)]
+pub mod seed;
 pub mod wallets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +33,7 @@ use tally_testnet_core::topology::Link;
 use crate::files::copy::Version;
 use crate::files::{self, Error, FIRST_OWNERS, Layout, load_json, save_json};
 use crate::routers::Router;
+use seed::Seed;
 
 pub use people::Person;
 pub use programs::{Program, Programs};
@@ -76,9 +79,10 @@ pub struct NetworkSize {
 pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSize) -> Result<Settings, Error> {
     // The wallet program reads the address prefix from the network file.
     files::replace(&layout.network_file(), &params.to_toml())?;
+    let seed = Seed::of(&params);
     let [alice, bob, miner] = thread::scope(|scope| {
         // At the same time, because each waits for the disk.
-        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create());
+        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create_with(seed));
         FIRST_OWNERS.map(create).map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
     let (alice, bob, miner) = (alice?, bob?, miner?);

@@ -11,6 +11,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_process::files::read_text;
 
 use super::now_seconds;
+use super::seed::Seed;
 use crate::files::{self, Error, Layout};
 
 /// Of one person in the genesis block.
@@ -28,8 +29,7 @@ pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
     let magic = getrandom::u32().map_err(Error::system("get random numbers"))?;
     let devnet = Params::devnet();
     Ok(Params {
-        // A program that starts without `--data-dir` or `--wallet` finds its files by this name.
-        name: format!("local-{magic:08x}"),
+        name: name_for(magic),
         magic,
         spacing_seconds,
         half_life_seconds: Some(spacing_seconds.saturating_mul(HALF_LIFE_BLOCKS)),
@@ -43,6 +43,11 @@ pub fn fresh(hashrate: u64, spacing_seconds: u32) -> Result<Params, Error> {
         deployments: vec![new_rules()],
         ..devnet
     })
+}
+
+/// A program that starts without `--data-dir` or `--wallet` finds its files by this name.
+pub(super) fn name_for(magic: u32) -> String {
+    format!("local-{magic:08x}")
 }
 
 /// The newest rules apply from block 60 on if the miners are ready, so somebody can watch it. Three of four miners need
@@ -118,10 +123,13 @@ pub fn with_money(mut params: Params, to: &Address, amount: Amount) -> Params {
 }
 
 /// The rules of a new chain that replaces an old one: the same, but with a new genesis block, and without coins. A new
-/// spacing also changes the difficulty.
+/// spacing also changes the difficulty. A seeded network gets its seed's genesis block again.
 pub fn again(old: Params, hashrate: u64, spacing_seconds: Option<u32>) -> Result<Params, Error> {
     let spacing = spacing_seconds.unwrap_or(old.spacing_seconds);
-    let new = fresh(hashrate, spacing)?;
+    let mut new = fresh(hashrate, spacing)?;
+    if let Some(seed) = Seed::of(&old) {
+        new = seed.apply(new);
+    }
     let (magic, genesis_time, genesis_message) = (new.magic, new.genesis_time, new.genesis_message);
     let deployments = new.deployments;
     let same = Params { magic, genesis_time, genesis_message, deployments, allocations: Vec::new(), ..old };

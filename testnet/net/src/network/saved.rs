@@ -1,4 +1,5 @@
-//! A whole network in one file: `testnet save` writes it, and `testnet up --from` continues from it.
+//! A whole network in one file: `testnet save` writes it, `testnet up --from` continues from it, and
+//! `testnet restore` goes back to it.
 //!
 //! The file is a tar archive that is compressed with gzip, so other programs can look into it. What belongs to one
 //! machine or one run stays out: ports, process ids, cookies, logs, and the token of the control room. [`belongs`] is
@@ -8,6 +9,10 @@
 //! a directory of their own, and files of the operating system beside them ([`is_clutter`]).
 
 mod archive;
+#[doc(hidden)]
+pub mod replacement;
+#[doc(hidden)]
+pub mod restore;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -43,8 +48,8 @@ const FORMAT_WITHOUT_CONTRACTS: u32 = 1;
 
 const MAX_HEAD_BYTES: u64 = 64 << 10;
 
-/// Where a network is unpacked, inside its directory. What a crash leaves there is removed by the next `up --from`.
-pub(super) const UNPACKING: &str = "saved-network.unpacking";
+/// Where a network is unpacked, inside its directory. What a crash leaves there is removed by the next `up`.
+pub(crate) const UNPACKING: &str = "saved-network.unpacking";
 
 /// A node's own files. Its other files are of one run, or of one machine.
 const NODE_FILES: [&str; 3] = ["genesis", "mempool.dat", "fees.dat"];
@@ -71,6 +76,13 @@ impl Conditions {
     pub fn of_stopped(settings: &Settings) -> Conditions {
         let date = date(settings.clock_ahead_seconds);
         Conditions { date, cut: Vec::new(), slow: Vec::new(), hashrates: Vec::new(), speed: 1.0 }
+    }
+
+    /// The same with the links and miners of a restore, which wait for that `up`.
+    #[doc(hidden)]
+    pub fn of_next_start(layout: &Layout, settings: &Settings) -> Conditions {
+        let usual = Conditions::of_stopped(settings);
+        Conditions { date: usual.date, ..replacement::conditions(layout).unwrap_or(usual) }
     }
 
     /// How far its date is ahead of the machine's clock.

@@ -8,7 +8,7 @@ use std::thread;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::files::{beside, sync_name};
@@ -19,6 +19,7 @@ use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::{home, node_name};
 
 use super::people::{Added, home_node};
+use super::seed::Seed;
 use super::{NodeState, Program, State};
 use crate::files::{self, Error, Layout, MINER};
 
@@ -127,6 +128,46 @@ impl<'a> Wallet<'a> {
     pub fn create(&self) -> Result<Address, Error> {
         let created = self.ask(&["create", "--no-passphrase", "--json"]);
         created.map(|WithAddress { address }| address).map_err(Error::without_code)
+    }
+
+    /// The same, but on a seeded network the keys follow from the seed and the owner's name.
+    #[doc(hidden)]
+    pub fn create_with(&self, seed: Option<Seed>) -> Result<Address, Error> {
+        match seed {
+            Some(seed) => self.restore(&seed.words(self.person)?).map_err(Error::without_code),
+            None => self.create(),
+        }
+    }
+
+    /// Makes a wallet from a recovery phrase, without asking a node. Returns its first address.
+    fn restore(&self, words: &str) -> Result<Address, Error> {
+        let arguments = ["restore", "--json", "--no-passphrase", "--words-file", "-"];
+        let restored: WithAddress = self.clone().offline().ask_about(&arguments, &format!("{words}\n"))?;
+        Ok(restored.address)
+    }
+
+    /// What the wallet's keys follow from: its recovery phrase, or its public key if it only watches. Fails if the
+    /// wallet has a passphrase.
+    pub(super) fn keys(&self) -> Result<Value, Error> {
+        let wallet = self.clone().offline();
+        wallet.ask(&["words", "--yes", "--json"]).or_else(|error| wallet.ask(&["xpub", "--json"]).map_err(|_| error))
+    }
+
+    #[doc(hidden)]
+    pub fn has_keys_of(&self, seed: Seed) -> Result<bool, Error> {
+        Ok(self.keys()? == json!({ "words": seed.words(self.person)? }))
+    }
+
+    /// What the owner has put into the wallet, and no recovery phrase brings back.
+    #[doc(hidden)]
+    pub fn additions(&self) -> Result<Vec<&'static str>, Error> {
+        let wallet = self.clone().offline();
+        let has_labels = !wallet.run(&["labels", "export"], "")?.trim_ascii().is_empty();
+        let has_policies = !wallet.outline()?.policies.is_empty();
+        let has_names = beside(&self.layout.wallet(self.person), NAMES).exists();
+
+        let all = [("labels", has_labels), ("spending policies", has_policies), ("address book", has_names)];
+        Ok(all.into_iter().filter_map(|(what, is_there)| is_there.then_some(what)).collect())
     }
 
     /// The address of an existing wallet. Fails if the wallet has a passphrase.
@@ -263,18 +304,32 @@ impl<'a> Wallet<'a> {
             Err(error) => return Err(error),
         };
         if let Some(words) = words {
-            let name = format!("{}{FRESH}", self.person);
-            // An interrupted reset may have left one.
-            remove(self.layout, &name, &ENDINGS)?;
-            let fresh = Wallet::of(self.program, self.layout, &name).offline();
-            fresh.run(&["--json", "restore", "--no-passphrase", "--words-file", "-"], &(words + "\n"))?;
-            fresh.learn_from(&old)?;
-            let (from, to) = (self.layout.wallet(&name), self.layout.wallet(self.person));
-            replace_file(&from, &to).and_then(|()| sync_name(&to)).map_err(Error::file("replace", to))?;
-            remove(self.layout, &name, &ENDINGS)?;
-            remove(self.layout, self.person, &[RECEIPTS])?;
+            self.replace(&words, |fresh| fresh.learn_from(&old))?;
         }
         forget_chain(self.layout, self.person)
+    }
+
+    /// Makes the wallet again as the seed gives it, with nothing of the old one.
+    #[doc(hidden)]
+    pub fn renew_from(&self, seed: Seed) -> Result<(), Error> {
+        self.replace(&seed.words(self.person)?, |_| Ok(()))?;
+        remove(self.layout, self.person, &[NAMES, address_list::ENDING])?;
+        forget_chain(self.layout, self.person)
+    }
+
+    /// Puts a new wallet with these words in this one's place, after `prepare` has worked on it.
+    fn replace(&self, words: &str, prepare: impl FnOnce(&Wallet<'_>) -> Result<(), Error>) -> Result<(), Error> {
+        let name = format!("{}{FRESH}", self.person);
+        // An interrupted reset may have left one.
+        remove(self.layout, &name, &ENDINGS)?;
+        let fresh = Wallet::of(self.program, self.layout, &name).offline();
+        fresh.restore(words)?;
+        prepare(&fresh)?;
+
+        let (from, to) = (self.layout.wallet(&name), self.layout.wallet(self.person));
+        replace_file(&from, &to).and_then(|()| sync_name(&to)).map_err(Error::file("replace", to))?;
+        remove(self.layout, &name, &ENDINGS)?;
+        remove(self.layout, self.person, &[RECEIPTS])
     }
 
     /// Tells a new wallet what the old one knows and the words do not say. Nothing of this depends on the chain.
@@ -328,13 +383,19 @@ impl<'a> Wallet<'a> {
 }
 
 /// The endings of a wallet's own files, after `NAME.wallet`. A copy that the user made has another ending.
-pub const ENDINGS: [&str; 8] = ["", ".toml", ".names", ".cache", ".lock", ".headers", ".light", RECEIPTS];
+pub const ENDINGS: [&str; 8] = ["", ".toml", NAMES, ".cache", ".lock", ".headers", ".light", RECEIPTS];
 
 /// The finished purposes of a busy wallet. Unlike the caches, they cannot be found again.
 pub const RECEIPTS: &str = ".receipts";
 
+/// The address book.
+const NAMES: &str = ".names";
+
+/// What a wallet remembers of the chain. It finds all of this again.
+pub(super) const CACHES: [&str; 3] = [".cache", ".headers", ".light"];
+
 /// What a saved network keeps beside each wallet file.
-pub const SAVED: [&str; 2] = [RECEIPTS, ".names"];
+pub const SAVED: [&str; 2] = [RECEIPTS, NAMES];
 
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {
@@ -353,9 +414,8 @@ pub(crate) fn is_made_for(layout: &Layout, person: &str, network: &str) -> bool 
     files::json_in(&layout.wallet(person)).is_some_and(|wallet: WalletFile| wallet.network == network)
 }
 
-/// Removes what a wallet remembers of the chain. It finds everything again.
 fn forget_chain(layout: &Layout, person: &str) -> Result<(), Error> {
-    remove(layout, person, &[".cache", ".headers", ".light"])
+    remove(layout, person, &CACHES)
 }
 
 /// Removes those files of a person's wallet that have these endings. Its list of addresses goes with the wallet file.

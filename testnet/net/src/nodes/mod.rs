@@ -2,6 +2,7 @@
 //! `node.json` says so.
 
 pub mod cables;
+mod conditions;
 pub mod homes;
 pub mod links;
 pub mod own_program;
@@ -23,8 +24,7 @@ use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology::Link;
 
 use crate::files::{self, Error, Layout, logs};
-use crate::network::saved::date;
-use crate::network::{Addresses, Conditions, NodeState, Settings, State};
+use crate::network::{Addresses, NodeState, Settings, State};
 use own_program::{OwnProgram, make_checkpoint, restore_checkpoint};
 use pause::PausableMiner;
 
@@ -627,23 +627,6 @@ impl Supervisor {
         }
         self.wiring.cables[&link].set_delay(delay);
         Ok(())
-    }
-
-    /// What a saved network needs to continue as this one is now.
-    pub fn conditions(&self) -> Conditions {
-        let rate = |node: &Node| node.plan.mining.as_ref().map_or(0.0, |mining| mining.limit);
-        Conditions {
-            date: date(self.clock_ahead_seconds),
-            cut: self.wiring.cut.iter().map(|link| (link.from, link.to)).collect(),
-            slow: self
-                .wiring
-                .slow()
-                .into_iter()
-                .map(|(link, delay)| (link.from, link.to, delay.as_secs_f64()))
-                .collect(),
-            hashrates: self.nodes.iter().map(rate).collect(),
-            speed: self.speed,
-        }
     }
 
     /// Stops all nodes, does some work with their files, and lets those that ran start again. Returns them by index.

@@ -11,6 +11,9 @@ use super::links::client;
 use crate::files::Layout;
 use crate::network::NodeState;
 
+/// How our wallet's name begins when it greets a node.
+const WALLET_NAME: &str = "tallystick-wallet:";
+
 /// The answers of some nodes, by index.
 pub(crate) struct Connections(BTreeMap<usize, NodePeers>);
 
@@ -48,6 +51,36 @@ impl Connections {
     }
 }
 
+/// A node that is connected to the network, but is not one of its own.
+pub(crate) struct ForeignNode {
+    pub address: String,
+    /// The index of the node that it is connected to.
+    pub peer_of: usize,
+}
+
+/// Asks the nodes that answer for their peers. Wallets in light mode are peers too, but they send no blocks.
+pub(crate) fn find_foreign_node(layout: &Layout, nodes: &[NodeState]) -> Option<ForeignNode> {
+    let answers: Vec<Option<NodePeers>> = thread::scope(|scope| {
+        let tasks = Vec::from_iter(nodes.iter().map(|node| threads::beside(scope, || NodePeers::ask(layout, node))));
+        tasks.into_iter().map(|task| task.join().ok()?).collect()
+    });
+
+    let is_own = |peer: &PeerInfo| {
+        answers.iter().zip(nodes).any(|(answer, node)| match answer {
+            Some(own) => own.is(peer),
+            None => node.addresses.is_some_and(|addresses| addresses.listen.port() == peer.listen_port),
+        })
+    };
+    for (index, answer) in answers.iter().enumerate() {
+        // A peer has no version until it has greeted.
+        let mut peers = answer.iter().flat_map(|answer| &answer.peers).filter(|peer| peer.version > 0);
+        if let Some(peer) = peers.find(|peer| !peer.subver.starts_with(WALLET_NAME) && !is_own(peer)) {
+            return Some(ForeignNode { address: peer.addr.clone(), peer_of: index });
+        }
+    }
+    None
+}
+
 impl NodePeers {
     fn ask(layout: &Layout, node: &NodeState) -> Option<NodePeers> {
         let client = client(layout, node)?;
@@ -62,11 +95,15 @@ impl NodePeers {
         Some(NodePeers { node_id, port: node.addresses?.listen.port(), peers, ban })
     }
 
-    /// A connection without encryption proves no identity.
     fn lists(&self, other: &NodePeers) -> bool {
-        self.peers.iter().any(|peer| match peer.node_id {
-            Some(_) => peer.node_id == other.node_id,
-            None => peer.listen_port == other.port,
-        })
+        self.peers.iter().any(|peer| other.is(peer))
+    }
+
+    /// A connection without encryption proves no identity.
+    fn is(&self, peer: &PeerInfo) -> bool {
+        match peer.node_id {
+            Some(_) => peer.node_id == self.node_id,
+            None => peer.listen_port == self.port,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! What one can do to a running network: mine, pay, cut links, and stop nodes.
+//! What one can do to a running network: pay, cut links, and stop nodes.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -6,7 +6,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
-use tally_primitives::hash::BlockHash;
 use tally_process::threads;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment};
@@ -15,16 +14,10 @@ use tally_testnet_core::topology::{self, Link};
 
 use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
-use super::survey::CHAIN_AHEAD;
 use crate::files::Error;
 use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
 use crate::nodes::peers::Connections;
 use crate::nodes::{Cable, Wiring, change_settings, client, links, patient_client, save_date, set_date_of_all};
-
-pub const MINE_LIMIT: Duration = Duration::from_secs(120);
-
-/// After this time, a request for many blocks returns with those that are mined.
-const MANY_BLOCKS_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long two nodes may take to connect through a cable.
 const CABLE_LIMIT: Duration = Duration::from_secs(10);
@@ -49,66 +42,28 @@ pub struct PayOptions<'a> {
 }
 
 impl Testnet {
-    /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over. Before each block the nodes' date moves on
-    /// by the spacing: blocks that come faster than the rules expect would raise the difficulty.
-    pub fn generate(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
-        let (_, node) = self.node(name)?;
-        let client = self.client(&node)?;
-        let failed = |error: ClientError| Error::node(name, error);
-        let started = Instant::now();
-        let mut mined = 0;
-        let mut last = None;
-        while mined < blocks && (mined == 0 || started.elapsed() < MANY_BLOCKS_LIMIT) && !self.is_stopping() {
-            last = self.generate_one(&client).map_err(failed)?;
-            mined += 1;
-        }
-        let ahead = self.supervisor().clock_ahead_seconds();
-        save_date(&self.layout, ahead)?;
-        let hash = last.ok_or_else(|| Refusal::plain("refusal.no-block"))?;
-        let height = client.header(&hash).map_err(failed)?.height;
-
-        if !self.processes().own_programs.is_empty() {
-            self.wait_for_verdicts();
-        }
-        Ok(Answer::Mined { node: name.to_owned(), hash, height, blocks: mined })
-    }
-
-    fn generate_one(&self, client: &Client) -> Result<Option<BlockHash>, ClientError> {
-        let mine_after = |seconds: u32| {
-            let (ahead, nodes) = self.advance_clock(seconds);
-            client.set_clock_ahead(ahead)?;
-            set_date_of_all(&self.layout, &nodes, ahead);
-            client.generate_one(MINE_LIMIT, &self.settings.miner)
-        };
-
-        match mine_after(self.spacing_seconds) {
-            // The machine's clock was put back. The network's date moves on to that of its newest block.
-            Err(ClientError::Rpc(error)) if error.message.starts_with(CHAIN_AHEAD) => {
-                let tip = client.header(&client.blockchain_info()?.bestblockhash)?;
-                let behind = u64::from(tip.time).saturating_sub(saved::date(self.supervisor().clock_ahead_seconds()));
-                mine_after(u32::try_from(behind).unwrap_or_default())
-            }
-            mined => mined,
-        }
-    }
-
     /// Returns how far the date is ahead then, and the nodes that must learn it.
     pub fn advance_clock(&self, seconds: u32) -> (u32, Vec<NodeState>) {
         let mut supervisor = self.supervisor();
         (supervisor.advance_clock(seconds), supervisor.state().nodes)
     }
 
-    /// Makes a date that somebody has set with `setclockahead` the network's. Call this before nodes stop, because they
-    /// forget it.
+    /// Makes a date that somebody has set with `setclockahead` that of all nodes. Call this before nodes stop, because
+    /// they forget it.
     pub(super) fn keep_date_of_nodes(&self) -> Result<(), Error> {
-        let latest = links::latest_date(&self.layout, &self.processes().nodes);
+        let nodes = self.processes().nodes;
+        let latest = links::latest_date(&self.layout, &nodes);
 
         let mut supervisor = self.supervisor();
         let missed = latest.saturating_sub(supervisor.clock_ahead_seconds());
         let ahead = supervisor.advance_clock(missed);
         drop(supervisor);
 
-        if missed > 0 { save_date(&self.layout, ahead) } else { Ok(()) }
+        if missed == 0 {
+            return Ok(());
+        }
+        set_date_of_all(&self.layout, &nodes, ahead);
+        save_date(&self.layout, ahead)
     }
 
     pub fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {
@@ -352,9 +307,7 @@ impl Testnet {
         tally_launch::until(limit, LOOK, || {
             // Looking first, the caller returns only after the files say what it saw.
             let seen = look();
-            if let Err(error) = self.supervise() {
-                tracing::warn!("{error}");
-            }
+            self.supervise_or_warn();
             if self.is_stopping() { Some(None) } else { seen.map(Some) }
         })?
     }

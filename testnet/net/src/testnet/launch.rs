@@ -6,16 +6,19 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use tally_primitives::params::Params;
-use tally_testnet_core::topology::{Link, node_name};
+use tally_process::shell;
+use tally_testnet_core::topology::node_name;
 
 use super::{Claim, Testnet};
-use crate::cleanup::{clean_up, delete, delete_all, undo_first_start};
+use crate::cleanup::{added_wallets, clean_up, delete, delete_all, undo_first_start};
 use crate::files::copy::Version;
-use crate::files::{Error, Layout, json_in, save_json};
+use crate::files::{Error, Layout, json_in, remove_if_there, save_json};
+use crate::network::saved::replacement;
+use crate::network::seed::{self, Seed};
 use crate::network::{
     self, Addresses, Conditions, IndexEngine, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
-use crate::nodes::{Homes, Plan, Ports, Supervisor, delay};
+use crate::nodes::{Homes, Plan, Ports, Supervisor};
 use crate::routers::{Internet, Router};
 use crate::terminal::Interrupts;
 use crate::web::{THIS_MACHINE, share_key};
@@ -86,17 +89,30 @@ impl Testnet {
     pub fn launch_in(
         claim: Claim,
         programs: Programs,
+        options: Options,
+        interrupts: &Interrupts,
+        note: &mut dyn FnMut(&str),
+    ) -> Result<Testnet, Error> {
+        Testnet::launch_with_seed(claim, programs, options, None, interrupts, note)
+    }
+
+    /// The same with `--seed`. [`Options`] is stable, so it can get no field for that.
+    #[doc(hidden)]
+    pub fn launch_with_seed(
+        claim: Claim,
+        programs: Programs,
         mut options: Options,
+        seed: Option<Seed>,
         interrupts: &Interrupts,
         note: &mut dyn FnMut(&str),
     ) -> Result<Testnet, Error> {
         options.nodes = options.nodes.or(nodes_for(&options.routers)?);
         let layout = claim.layout().clone();
 
-        let conditions = options.from.as_ref().map(|file| unpack(file, &layout, &options, interrupts)).transpose()?;
+        let unpacked = options.from.as_ref().map(|file| unpack(file, &layout, interrupts)).transpose()?;
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
-        let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
+        let prepared = open_network(&layout, &programs, &options, seed, note).and_then(|settings| {
             // A saved network may have seeds.
             layout.check()?;
             rules::save_old(&layout)?;
@@ -109,26 +125,32 @@ impl Testnet {
             let _ = delete_all(&layout);
         }
         let (settings, mut plans) = prepared?;
-        let spacing_seconds = rules::load(&layout)?.spacing_seconds;
+        let params = rules::load(&layout)?;
 
-        let rates = conditions.iter().flat_map(|conditions| &conditions.hashrates);
-        for (mining, rate) in plans.iter_mut().filter_map(|plan| plan.mining.as_mut()).zip(rates) {
+        let usual_speed = usual_speed(&params, &settings, &options);
+        let mut conditions = unpacked.or_else(|| replacement::conditions(&layout));
+        let conditions = conditions.get_or_insert_with(|| Conditions::of_stopped(&settings));
+        if conditions.hashrates.is_empty() || options.hashrate.is_some() {
+            conditions.hashrates.clear();
+            conditions.speed = usual_speed;
+        }
+        for (mining, rate) in plans.iter_mut().filter_map(|plan| plan.mining.as_mut()).zip(&conditions.hashrates) {
             mining.limit = *rate;
         }
+
         if options.is_closed {
             share_key(&layout, plans.len())?;
         }
         let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
 
-        let speed = conditions.as_ref().map_or(1.0, |conditions| conditions.speed);
-        let mut supervisor = Supervisor::start_without_mistaken(&layout, plans, speed, note)?;
+        let mut supervisor = Supervisor::start_without_mistaken(&layout, plans, conditions.speed, note)?;
         supervisor.set_homes(homes);
         supervisor.advance_clock(settings.clock_ahead_seconds);
-        if let Some(conditions) = &conditions {
-            restore_links(&mut supervisor, conditions)?;
-        }
+        supervisor.set_links(conditions)?;
+        replacement::forget(&layout)?;
 
-        let mut testnet = Testnet::around(supervisor, programs, settings, spacing_seconds);
+        let mut testnet = Testnet::around(supervisor, programs, settings, params.spacing_seconds);
+        testnet.usual_speed = usual_speed;
         testnet.claim = Mutex::new(Some(claim));
         testnet.save_state()?;
         Ok(testnet)
@@ -146,30 +168,17 @@ fn nodes_for(routers: &[Router]) -> Result<Option<u8>, Error> {
     Ok(Some(nodes))
 }
 
-/// Cuts and slows the links as they were in a saved network. With another number of nodes there are other links.
-fn restore_links(supervisor: &mut Supervisor, conditions: &Conditions) -> Result<(), Error> {
-    let links = supervisor.links();
-    let is_cut = |link: &Link| conditions.cut.contains(&(link.from, link.to));
-    supervisor.set_cut(&links.iter().copied().filter(is_cut).collect::<Vec<_>>(), true);
-    for (from, to, seconds) in &conditions.slow {
-        let link = Link { from: *from, to: *to };
-        if links.contains(&link) {
-            supervisor.set_delay(link, delay(*seconds)?)?;
-        }
-    }
-    Ok(())
+/// The miners of a seeded network start paused, unless the user has chosen their hash rate.
+fn usual_speed(params: &Params, settings: &Settings, options: &Options) -> f64 {
+    let has_usual_rate = options.hashrate.is_none() && settings.hashrate == seed::HASHRATE;
+    if Seed::of(params).is_some() && has_usual_rate { 0.0 } else { 1.0 }
 }
 
-/// Puts a saved network into the directory. With `--hashrate`, its miners do not keep their hash rates.
-fn unpack(file: &Path, layout: &Layout, options: &Options, interrupts: &Interrupts) -> Result<Conditions, Error> {
+/// Puts a saved network into the directory.
+fn unpack(file: &Path, layout: &Layout, interrupts: &Interrupts) -> Result<Conditions, Error> {
     // Another `up` may have made a network before we had the lock.
     saved::refuse_unless_empty(layout)?;
-    let unpacked = saved::unpack(file, layout, || interrupts.pause(Duration::ZERO));
-    let mut conditions = unpacked.inspect_err(|_| drop(delete(layout)))?;
-    if options.hashrate.is_some() {
-        (conditions.hashrates, conditions.speed) = (Vec::new(), 1.0);
-    }
-    Ok(conditions)
+    saved::unpack(file, layout, || interrupts.pause(Duration::ZERO)).inspect_err(|_| drop(delete(layout)))
 }
 
 /// Stops nodes that an earlier `up` left behind because it was killed.
@@ -207,15 +216,20 @@ fn open_network(
     layout: &Layout,
     programs: &Programs,
     options: &Options,
+    seed: Option<Seed>,
     note: &mut dyn FnMut(&str),
 ) -> Result<Settings, Error> {
     let Some(mut settings) = Settings::load(layout)? else {
         undo_first_start(layout)?;
         network::refuse_all_but_wallets(layout)?;
+        if seed.is_some() {
+            remove_earlier_people(layout)?;
+        }
         // A directory with half a network would be refused next time.
-        return create(layout, programs, options).inspect_err(|_| drop(delete(layout)));
+        return create(layout, programs, options, seed).inspect_err(|_| drop(delete(layout)));
     };
     let params = rules::load(layout)?;
+    check_seed(layout, &params, options, seed)?;
     // A damaged file is reported before anything starts.
     people::added(layout)?;
     if let Some(spacing) = options.spacing.filter(|spacing| *spacing != params.spacing_seconds) {
@@ -241,14 +255,52 @@ fn open_network(
     Ok(settings)
 }
 
-fn create(layout: &Layout, programs: &Programs, options: &Options) -> Result<Settings, Error> {
-    let (usual_rate, usual_spacing) = match options.is_class {
-        true => (CLASS_HASHRATE, CLASS_SPACING),
-        false => (DEFAULT_HASHRATE, DEFAULT_SPACING),
+/// Fails if the options do not fit the seed of an existing network.
+fn check_seed(layout: &Layout, params: &Params, options: &Options, wanted: Option<Seed>) -> Result<(), Error> {
+    let own = Seed::of(params);
+    if own.is_some() && options.is_class {
+        let error = Error::bad("--class: this network has a seed, so every student would know Alice's keys");
+        return Err(error.with_hint("choose another --dir for the class"));
+    }
+    let Some(wanted) = wanted.filter(|wanted| Some(*wanted) != own) else { return Ok(()) };
+
+    let has = own.map_or_else(|| "no seed".to_owned(), |own| format!("the seed {own}"));
+    if let Some(file) = &options.from {
+        let error = Error::bad(format!("--seed {wanted}: the network in {} has {has}", file.display()));
+        return Err(error.with_hint("leave out --seed to continue it, or --from to start a new one"));
+    }
+    let error = Error::bad(format!("--seed {wanted}: the network in {} has {has}", layout.dir().display()));
+    Err(error.with_hint(&advice_to_delete(layout, "the network with its wallets")))
+}
+
+/// People of an earlier network would get coins in the genesis block, which changes all hashes. A wallet that somebody
+/// has brought stays, and `testnet person` adds its owner again.
+fn remove_earlier_people(layout: &Layout) -> Result<(), Error> {
+    let made_here = added_wallets(layout);
+    if !made_here.is_empty() {
+        let dir = layout.dir().display();
+        let error = Error::other(format!("--seed: {dir} has the wallets of {}", made_here.join(", ")));
+        return Err(error.with_hint(&advice_to_delete(layout, "them")));
+    }
+    people::added(layout)?.iter().try_for_each(|(name, _)| remove_if_there(&people::file_of(layout, name)))
+}
+
+fn advice_to_delete(layout: &Layout, what: &str) -> String {
+    format!("choose another --dir, or delete {what}: `testnet down --delete --yes --dir {}`", shell::word(layout.dir()))
+}
+
+fn create(layout: &Layout, programs: &Programs, options: &Options, seed: Option<Seed>) -> Result<Settings, Error> {
+    let (usual_rate, usual_spacing) = match seed {
+        Some(_) => (seed::HASHRATE, DEFAULT_SPACING),
+        None if options.is_class => (CLASS_HASHRATE, CLASS_SPACING),
+        None => (DEFAULT_HASHRATE, DEFAULT_SPACING),
     };
     let hashrate = options.hashrate.unwrap_or(usual_rate);
     let made_for_hashrate = options.made_for.unwrap_or(if hashrate == 0 { usual_rate } else { hashrate });
-    let params = rules::fresh(made_for_hashrate, options.spacing.unwrap_or(usual_spacing))?;
+    let mut params = rules::fresh(made_for_hashrate, options.spacing.unwrap_or(usual_spacing))?;
+    if let Some(seed) = seed {
+        params = seed.apply(params);
+    }
     let size = NetworkSize { nodes: options.nodes.unwrap_or(DEFAULT_NODES), hashrate, made_for_hashrate };
     let mut settings = network::create(layout, &programs.wallet, params.clone(), size)?;
     settings.index_engine = options.index_engine;

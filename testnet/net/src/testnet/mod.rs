@@ -1,11 +1,15 @@
 //! A running network as one value. `launch.rs` starts it, `run_loop.rs` keeps it running, and this file has its
-//! state and stops it. `controls.rs` has what one can do to it. `steps.rs` has the short forms for tests, which wait
-//! for their effect.
+//! state and stops it. `controls.rs`, `mining.rs` and `restore.rs` have what one can do to it. `steps.rs` has the short
+//! forms for tests. They and `mining.rs` wait for their effect with `relay.rs`.
 
 mod claim;
 mod controls;
 mod launch;
+mod mining;
+mod pace;
 pub(crate) mod progress;
+mod relay;
+mod restore;
 mod run_loop;
 mod steps;
 mod survey;
@@ -28,15 +32,20 @@ use tally_testnet_core::words::{counted, whole};
 use crate::cleanup::delete_all;
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{Error, Layout, TemporaryDir, remove_all, remove_if_there, save_json};
+use crate::network::seed::Seed;
 use crate::network::{Addresses, NodeState, Person, Programs, Settings, State, people, wallets};
 use crate::nodes::homes::{Traversal, calls};
 use crate::nodes::{Notice, Supervisor, Watch, client, links, save_date, set_date_of_all};
 use crate::terminal::Interrupts;
+use mining::UnfinishedMining;
 use progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
 
 pub use claim::Claim;
-pub use controls::{MINE_LIMIT, PayOptions};
+pub use controls::PayOptions;
 pub use launch::Options;
+pub use mining::MINE_LIMIT;
+#[doc(hidden)]
+pub use mining::Outcome;
 pub use run_loop::Monitor;
 pub use steps::{Participant, SentPayment};
 pub use survey::Survey;
@@ -61,10 +70,14 @@ pub struct Testnet {
     /// As they were at the start.
     pub settings: Settings,
     spacing_seconds: u32,
+    seed: Option<Seed>,
+    /// The speed at which the miners start, unless a saved network has another one.
+    usual_speed: f64,
     supervisor: Mutex<Supervisor>,
     /// Locked for a whole round of run_loop.
     upkeep: Mutex<Upkeep>,
     watch: Mutex<Watch>,
+    unfinished_mining: Mutex<Option<UnfinishedMining>>,
     /// What `state.json` and `condition.json` hold.
     saved_state: Mutex<Option<State>>,
     saved_condition: Mutex<Option<Value>>,
@@ -118,9 +131,12 @@ impl Testnet {
             programs,
             settings,
             spacing_seconds,
+            seed: Seed::of_network(supervisor.layout()),
+            usual_speed: 1.0,
             supervisor: Mutex::new(supervisor),
             upkeep: Mutex::default(),
             watch: Mutex::default(),
+            unfinished_mining: Mutex::default(),
             saved_state: Mutex::default(),
             saved_condition: Mutex::default(),
             is_held: AtomicBool::new(false),
@@ -261,10 +277,10 @@ impl Testnet {
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
     pub fn save_condition(&self, state: &NetworkState) {
-        // The reader fills in the usual height, which would change the file with each block. It compares the others with
+        // The reader fills in the usual height, which would change the file with each block. It compares `heights` with
         // its node's, to see whether the lines are out of date.
-        let named_height = |node| Some((topology::node_name(node), state.named_height(node)?));
-        let heights = BTreeMap::from_iter((0..usize::from(self.settings.nodes)).filter_map(named_height));
+        let last_height = |node| Some((topology::node_name(node), state.holds_up_to(node)?));
+        let heights = BTreeMap::from_iter((0..usize::from(self.settings.nodes)).filter_map(last_height));
         let condition =
             json!({ "lines": state.lines_without_height(), "can_mine": state.can_mine(), "heights": heights });
 
@@ -285,6 +301,12 @@ impl Testnet {
     pub fn tick(&self) -> Result<Vec<LocalizedMessage>, Error> {
         self.supervise()?;
         Ok(std::mem::take(&mut lock(&self.upkeep).notices))
+    }
+
+    fn supervise_or_warn(&self) {
+        if let Err(error) = self.supervise() {
+            tracing::warn!("{error}");
+        }
     }
 
     fn supervise(&self) -> Result<(), Error> {

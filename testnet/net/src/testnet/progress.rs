@@ -36,6 +36,16 @@ impl<T: Ord> Wait<T> {
         self.limit = limit;
     }
 
+    /// For a measure that costs nothing: the limit then counts from the last progress itself.
+    pub fn has_stalled_at(&mut self, now: Instant, progress: T) -> bool {
+        let progress = Some(progress);
+        if progress > self.best {
+            self.best = progress;
+            self.measured_at = now;
+        }
+        now >= self.measured_at + self.limit
+    }
+
     pub fn has_stalled(&mut self, now: Instant, measure: impl FnOnce() -> T) -> bool {
         if now < self.measured_at + self.limit {
             return false;

@@ -63,6 +63,7 @@ impl Testnet {
         monitors.iter_mut().for_each(|monitor| monitor.on_survey(&survey));
 
         let mut known_people = Vec::new();
+        let mut known_limits = Vec::new();
         let mut asked_at = Instant::now();
         let mut drawn_at = Instant::now();
 
@@ -80,7 +81,8 @@ impl Testnet {
                 continue;
             }
 
-            let mut fresh = monitors.iter().find_map(|monitor| monitor.known_survey(&processes));
+            let known = monitors.iter().find_map(|monitor| monitor.known_survey(&processes));
+            let mut fresh = known.map(|known| self.add_pace(known, &survey, &mut known_limits));
             if fresh.is_none() && (has_changed || asked_at.elapsed() >= ASK_EVERY) {
                 fresh = Some(self.survey());
                 asked_at = Instant::now();
@@ -96,6 +98,18 @@ impl Testnet {
             drawn_at = Instant::now();
         }
         Ok(())
+    }
+
+    /// Asks the nodes only if the chain or a hash rate has changed since the `last` survey.
+    fn add_pace(&self, mut survey: Survey, last: &Survey, last_limits: &mut Vec<Option<f64>>) -> Survey {
+        let limits = self.supervisor().limits();
+        if survey.state.agreement == last.state.agreement && limits == *last_limits {
+            survey.state.pace_ms = last.state.pace_ms;
+            return survey;
+        }
+
+        *last_limits = limits;
+        survey.with_pace(&self.layout)
     }
 
     /// Returns false after an interrupt, or if the time is over.

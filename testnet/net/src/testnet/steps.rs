@@ -10,9 +10,11 @@ use tally_primitives::units::Amount;
 use tally_rpc::client::Client;
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 use tally_rpc::transaction::TransactionInfo;
+use tally_testnet_core::answer::Answer;
 use tally_testnet_core::topology::{Link, node_name};
 
 use super::controls::{PayOptions, no_such_wallet};
+use super::relay::Lag;
 use super::{Options, Testnet};
 use crate::files::{Error, TemporaryDir};
 use crate::network::{MAX_NODES, Person, Programs, Wallet, people};
@@ -21,7 +23,7 @@ use crate::terminal::Interrupts;
 /// The hash rate that sets the difficulty, in H/s. A block then takes a few thousand hashes.
 const EASY_HASHRATE: u64 = 1_000;
 
-/// How long a block or a transaction may take to reach all nodes.
+/// How long a block or a transaction may take to reach the next node.
 const RELAY_LIMIT: Duration = Duration::from_secs(60);
 
 impl Testnet {
@@ -61,8 +63,11 @@ impl Testnet {
     }
 
     pub fn mine_on(&self, node: &str, blocks: u32) -> Result<(), Error> {
-        for _ in 0..blocks {
-            self.generate(node, 1)?;
+        let mut blocks_left = blocks;
+        while blocks_left > 0
+            && let Answer::Mined { blocks: mined, .. } = self.generate(node, blocks_left)?
+        {
+            blocks_left -= mined;
         }
         self.settle()
     }
@@ -102,16 +107,16 @@ impl Testnet {
 
     /// Waits until both ends of each open link give the same answer. `ask` returns `None` if a node is not ready.
     fn wait_for_agreement<T: PartialEq>(&self, subject: &str, ask: impl Fn(usize) -> Option<T>) -> Result<(), Error> {
-        let mut missing = String::new();
-        let agreed = self.wait(RELAY_LIMIT, || {
+        let agreed = self.wait_while_lagging(RELAY_LIMIT, || {
             let answers: Vec<_> = (0..self.settings.nodes.into()).map(&ask).collect();
-            let disagrees = |link: &Link| answers[link.from].is_none() || answers[link.from] != answers[link.to];
-            let Some(link) = self.open_links().into_iter().find(disagrees) else { return Some(()) };
+            let mut links = self.open_links();
+            links.retain(|link| answers[link.from].is_none() || answers[link.from] != answers[link.to]);
 
-            missing = format!("{} and {} do not agree on {subject}", node_name(link.to), node_name(link.from));
-            None
+            let link = links.first()?;
+            let text = format!("{} and {} do not agree on {subject}", node_name(link.to), node_name(link.from));
+            Some(Lag { amount: links.len() as u64, text })
         });
-        agreed.ok_or_else(|| self.layout.not_in_sync(RELAY_LIMIT, missing))
+        agreed.map_err(|missing| self.layout.not_in_sync(RELAY_LIMIT, missing))
     }
 
     /// The links between running nodes, except those that are cut.

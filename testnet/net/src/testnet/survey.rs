@@ -1,17 +1,21 @@
 //! One look at all nodes, and the state that follows from it.
 
 use std::collections::BTreeMap;
+use std::thread;
 
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::printable::one_line;
 use tally_primitives::units::Height;
+use tally_process::threads;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::Client;
+use tally_rpc::mining::MiningInfo;
 use tally_rpc::node_file::RefusedBlock;
 use tally_testnet_core::state::{Agreement, INVALIDATED, Mining, NetworkState, NodeStatus, RefusedBranch, Tip};
 use tally_testnet_core::topology::{self, Link};
 
+use super::pace::Pace;
 use crate::files::Layout;
 use crate::network::{NodeState, Settings, State};
 use crate::nodes::homes::{self, Traversal};
@@ -40,7 +44,7 @@ struct Verdict {
 impl Survey {
     pub fn take(layout: &Layout, processes: State, watch: &mut Watch) -> Survey {
         let health = watch.ask(layout, &processes.nodes);
-        Survey::new(processes, health).with_real_links(layout).with_refusals(layout)
+        Survey::new(processes, health).with_real_links(layout).with_refusals(layout).with_pace(layout)
     }
 
     /// Assumes that every link works unless it is cut.
@@ -98,6 +102,21 @@ impl Survey {
         if let Some(connections) = Connections::ask(layout, &self.processes.nodes, &answering) {
             self.state = NetworkState { banning: connections.banning(), ..self.state_with(&connections.links()) };
         }
+        self
+    }
+
+    /// If the nodes mine on one chain, asks for the difficulty and for their hash rates.
+    pub(super) fn with_pace(mut self, layout: &Layout) -> Survey {
+        let Mining::Running { spacing_seconds } = self.state.mining else { return self };
+        let Agreement::InSync(group) = &self.state.agreement else { return self };
+
+        let answers: Option<Vec<MiningInfo>> = thread::scope(|scope| {
+            let clients = group.nodes.iter().filter_map(|index| client(layout, &self.processes.nodes[*index]));
+            let tasks = Vec::from_iter(clients.map(|client| threads::beside(scope, move || client.mining_info())));
+            tasks.into_iter().map(|task| task.join().ok()?.ok()).collect()
+        });
+
+        self.state.pace_ms = answers.and_then(|answers| Pace::of(&answers)?.unless_near(spacing_seconds));
         self
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{Error, Layout};
+use tally_net::network::seed::Seed;
 use tally_net::network::{IndexEngine, rules};
 use tally_net::terminal::{Interrupts, to_json};
 use tally_net::testnet::{Claim, Testnet};
@@ -50,7 +51,12 @@ pub(super) fn claim(layout: &Layout, args: &UpArgs, interrupts: &Interrupts) -> 
 
     if let Some(difference) = difference(&wanted, &running) {
         let error = Error::other(format!("a network already runs in {}, but {difference}", layout.dir().display()));
-        return Err(error.with_hint(&format!("stop it first: `testnet down --dir {}`", shell::word(layout.dir()))));
+        let dir = shell::word(layout.dir());
+        let hint = match args.seed.is_some() && wanted.get("--seed") != running.get("--seed") {
+            true => format!("choose another --dir, or delete it with its wallets: `testnet down --delete --dir {dir}`"),
+            false => format!("stop it first: `testnet down --dir {dir}`"),
+        };
+        return Err(error.with_hint(&hint));
     }
     summarize(layout, args).map(|()| None)
 }
@@ -89,6 +95,7 @@ fn summarize(layout: &Layout, args: &UpArgs) -> Result<(), Error> {
 pub(super) fn values_of(net: &Testnet, args: &UpArgs) -> Result<Values, Error> {
     let settings = &net.settings;
     Ok(typed_values(&UpArgs {
+        seed: Seed::of_network(&net.layout).map(|seed| seed.0),
         nodes: args.nodes.or(Some(settings.nodes)),
         hashrate: args.hashrate.or(Some(settings.hashrate)),
         made_for: args.made_for.or(Some(settings.made_for_hashrate)),
@@ -107,6 +114,7 @@ fn typed_values(args: &UpArgs) -> Values {
     }
 
     let values = [
+        ("--seed", text(args.seed)),
         ("--nodes", text(args.nodes)),
         ("--hashrate", text(args.hashrate)),
         ("--made-for", text(args.made_for)),

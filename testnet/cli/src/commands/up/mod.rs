@@ -15,6 +15,7 @@ use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
 use tally_net::files::holder::Holder;
 use tally_net::files::{Error, Layout};
+use tally_net::network::seed::Seed;
 use tally_net::network::{IndexEngine, MAX_NODES, Programs};
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
@@ -50,6 +51,7 @@ Examples:
   testnet up --dir net
   testnet up --nodes 8 --hashrate 1M
   testnet up --for 120 --json
+  testnet up --seed 7                        get the same addresses and hashes in every run
   testnet up --from lesson.tar.gz            continue a network that `testnet save` saved, also on another machine
   testnet up --old-rules 2                   let two nodes lack the newest rules, to watch an upgrade
   testnet up --routers cone,port,symmetric   put three nodes behind home routers
@@ -75,14 +77,19 @@ pub struct UpArgs {
     /// Continue the network in this file, which `testnet save` wrote; the network's directory must be empty
     #[arg(long, value_name = "FILE", conflicts_with = "spacing")]
     pub from: Option<PathBuf>,
+    /// Make a network on which the same commands always give the same addresses and hashes; its miners start paused,
+    /// and everybody can know its keys
+    #[arg(long, value_name = "N", conflicts_with = "class")]
+    pub seed: Option<u64>,
     /// Number of nodes, 1 to 30 [default: as last time, else 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u8>,
-    /// Hash rate of all nodes together in H/s, e.g. 400k or 2M; 0 pauses all miners [default: as last time, else 400k]
+    /// Hash rate of all nodes together in H/s, e.g. 400k or 2M; 0 pauses all miners [default: as last time, else 400k,
+    /// or a paused 20k with --seed]
     #[arg(long, value_name = "H", value_parser = parse_hash_rate)]
     pub hashrate: Option<u64>,
     /// Hash rate for which the difficulty of a new network is chosen; with a low one, `testnet mine` is instant
-    /// [default: --hashrate, or 400k if that is 0]
+    /// [default: --hashrate, or its default if that is 0]
     #[arg(long, value_name = "H", value_parser = parse_hash_rate, env = "TALLY_TESTNET_MADE_FOR")]
     pub made_for: Option<u64>,
     /// Seconds between blocks of a new network, on average [default: 3]; `testnet reset --spacing` changes an existing
@@ -205,7 +212,12 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
         output.say(&note);
     }
 
-    let net = Testnet::launch_in(claim, programs, args.options(), &interrupts, &mut |note| output.say(note))?;
+    let seed = args.seed.map(Seed);
+    let net =
+        Testnet::launch_with_seed(claim, programs, args.options(), seed, &interrupts, &mut |note| output.say(note))?;
+    if let Some(seed) = Seed::of_network(&layout) {
+        output.say(&format!("note: everybody knows the keys of seed {seed}, so use these wallets nowhere else"));
+    }
 
     let mut run = Run { room: None, net: Arc::new(net), interrupts, warnings: warnings(), output };
     let result = match run.start(args).and_then(|()| run.show_network(args.for_seconds)) {
@@ -245,9 +257,7 @@ fn open_control_room(net: &Arc<Testnet>, args: &UpArgs) -> Result<ControlRoom, E
         Some(web) => ControlRoom::open(web.or(THIS_MACHINE), opening, net)?,
         None => ControlRoom::open_at_usual_address(&opening, net)?,
     };
-    if args.from.is_some() {
-        room.resume()?;
-    }
+    room.resume()?;
     Ok(room)
 }
 

@@ -363,7 +363,7 @@ fn first_words(net: &Testnet, report: &Report, room: Option<&ControlRoom>) -> Ve
         miner: programs.miner().ok().map(Program::typed),
         dir: &dir,
         is_found,
-        has_miners: settings.hashrate > 0,
+        has_miners: settings.hashrate > 0 && report.state.mining != Mining::Paused,
         has_room: room.is_some(),
     };
 

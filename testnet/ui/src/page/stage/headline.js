@@ -4,7 +4,8 @@ import { byId, html, setAttribute, setText } from "../common/dom.js";
 import { figure, say } from "../common/words.js";
 
 /** These sentences about the network's state add nothing to the headline. */
-const USUAL = ["condition.mining", "condition.in-sync", "condition.held"];
+const MINING = ["condition.mining", "condition.pace"];
+const USUAL = [...MINING, "condition.in-sync", "condition.held"];
 /** An attack causes these, and its own picture explains them. */
 const USUAL_IN_ATTACK = [...USUAL, "condition.tied", "condition.catching-up"];
 /** The last digit of a probability, as in the terminal. */
@@ -38,7 +39,7 @@ const oddsOf = (attack) =>
 
 /** @param {import("../state/state.js").ViewModel} model */
 function invitation({ condition }) {
-    const mining = condition.find(({ said }) => said.key === "condition.mining");
+    const mining = condition.find(({ said }) => MINING.includes(said.key));
     return mining ? `${say("stage.spacing", mining.said.values)} ${say("stage.click")}` : say("stage.click");
 }
 

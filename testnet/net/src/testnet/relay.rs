@@ -1,0 +1,221 @@
+//! Waits for blocks and transactions that are on their way between nodes, so that a command sees what the one before
+//! it did.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use tally_primitives::hash::Txid;
+use tally_primitives::pow::Work;
+use tally_process::threads;
+use tally_rpc::chain::BlockchainInfo;
+use tally_rpc::client::{Client, ClientError};
+use tally_testnet_core::state::components;
+use tally_testnet_core::topology::{Link, node_name};
+
+use super::Testnet;
+use super::progress::Wait;
+use crate::nodes::client;
+
+/// A control goes on after this time without progress. A node may refuse what the others have.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// A node that needs longer for an answer counts as hanging.
+const ANSWER_LIMIT: Duration = Duration::from_millis(1_500);
+
+/// Between two looks. Short at first, because a block takes about a millisecond from node to node.
+const SHORTEST_PAUSE: Duration = Duration::from_micros(500);
+const LONGEST_PAUSE: Duration = Duration::from_millis(20);
+
+/// What has not arrived yet.
+pub(super) struct Lag {
+    /// Falls as the nodes make progress.
+    pub amount: u64,
+    pub text: String,
+}
+
+impl Testnet {
+    /// Looks until nothing lags. Fails with the last text if there is no progress for `patience`.
+    pub(super) fn wait_while_lagging(
+        &self,
+        patience: Duration,
+        mut look: impl FnMut() -> Option<Lag>,
+    ) -> Result<(), String> {
+        let mut wait = Wait::start();
+        wait.set_limit(patience);
+
+        while let Some(lag) = look() {
+            if self.is_stopping() || wait.has_stalled_at(Instant::now(), Reverse(lag.amount)) {
+                return Err(lag.text);
+            }
+
+            let pause = (wait.elapsed() / 8).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
+            if pause == LONGEST_PAUSE {
+                self.supervise_or_warn();
+            }
+            thread::sleep(pause);
+        }
+        Ok(())
+    }
+
+    /// On a seeded network, waits until all nodes have what can reach them. Otherwise chance would decide whether a
+    /// payment crosses a link that is cut next. Returns a warning if it gives up.
+    #[doc(hidden)]
+    pub fn settle_if_seeded(&self) -> Option<String> {
+        self.seed?;
+        self.warning_about(&self.wait_for_neighbours())
+    }
+
+    /// Waits until all nodes have the blocks and payments that can reach them. Returns why it has given up.
+    pub(super) fn wait_for_neighbours(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        for side in sides(0..self.settings.nodes.into(), &self.quick_links()) {
+            let mut neighbours = Neighbours::of(self, side[0]);
+            neighbours.wait_for_equal_work(self);
+            neighbours.wait_for_payments(self, &side);
+            problems.extend(neighbours.problems);
+        }
+        problems
+    }
+
+    /// Only a seeded network promises that a command has the same result each time.
+    pub(super) fn warning_about(&self, problems: &[String]) -> Option<String> {
+        let problem = problems.first().filter(|_| self.seed.is_some())?;
+        Some(format!("{problem}, so another run may give other hashes"))
+    }
+
+    /// The links between nodes that are ready, except those that are cut or slow.
+    fn quick_links(&self) -> Vec<Link> {
+        let mut links = self.open_links();
+
+        let supervisor = self.supervisor();
+        let slow = supervisor.wiring().slow();
+        links.retain(|link| !slow.contains_key(link) && supervisor.is_ready(link.from) && supervisor.is_ready(link.to));
+        links
+    }
+}
+
+/// The groups of these nodes that can reach each other.
+fn sides(nodes: impl Iterator<Item = usize>, links: &[Link]) -> Vec<Vec<usize>> {
+    components(&Vec::from_iter(nodes), |a, b| links.contains(&Link { from: a.max(b), to: a.min(b) }))
+}
+
+/// A node, and all that it reaches over quick links. A node that lets a wait fail is left out of the later ones.
+pub(super) struct Neighbours {
+    own: usize,
+    links: Vec<Link>,
+    /// By the node's index. Empty if the node is alone.
+    clients: BTreeMap<usize, Client>,
+    /// Whether they have different tips with equal work.
+    is_tied: bool,
+    /// Why a wait has failed.
+    pub problems: Vec<String>,
+}
+
+impl Neighbours {
+    pub fn of(net: &Testnet, own: usize) -> Neighbours {
+        let links = net.quick_links();
+        let nodes = net.supervisor().state().nodes;
+        let side = sides(0..nodes.len(), &links).into_iter().find(|side| side.contains(&own) && side.len() > 1);
+
+        let mut clients = BTreeMap::new();
+        for index in side.into_iter().flatten() {
+            if let Some(mut client) = client(&net.layout, &nodes[index]) {
+                client.limit_calls(ANSWER_LIMIT);
+                clients.insert(index, client);
+            }
+        }
+        Neighbours { own, links, clients, is_tied: false, problems: Vec::new() }
+    }
+
+    pub fn wait_for_equal_work(&mut self, net: &Testnet) {
+        self.wait_for_chains(net, |own, other| own.chainwork == other.chainwork);
+    }
+
+    /// Waits until all have a block with this much work, or a better one.
+    pub fn wait_for_work(&mut self, net: &Testnet, work: Work) {
+        self.wait_for_chains(net, |_, other| other.chainwork >= work);
+    }
+
+    fn wait_for_chains(&mut self, net: &Testnet, agree: impl Fn(&BlockchainInfo, &BlockchainInfo) -> bool) {
+        let mut others = Vec::new();
+        let outcome = net.wait_while_lagging(PATIENCE, || {
+            let chains = self.ask(Client::blockchain_info);
+            let own = chains.get(&self.own)?;
+            self.is_tied = chains.values().any(|chain| chain.bestblockhash != own.bestblockhash);
+
+            others = chains.iter().filter(|(_, chain)| !agree(own, chain)).map(|(index, _)| *index).collect();
+            let text = format!("{} and {} do not agree on the chain", node_name(self.own), node_name(*others.first()?));
+            Some(Lag { amount: lacking_headers_and_blocks(&chains), text })
+        });
+
+        if let Err(problem) = outcome {
+            self.problems.push(problem);
+            self.leave_out(&others);
+        }
+    }
+
+    /// Waits until the `receivers` have the transactions that are in any mempool at the start.
+    pub fn wait_for_payments(&mut self, net: &Testnet, receivers: &[usize]) {
+        let mut awaited: Option<BTreeSet<Txid>> = None;
+        let outcome = net.wait_while_lagging(PATIENCE, || {
+            let pools = self.ask(|client| client.call::<BTreeSet<Txid>>("getrawmempool", Vec::new()));
+            let awaited = awaited.get_or_insert_with(|| {
+                let all = BTreeSet::from_iter(pools.values().flatten().copied());
+                all.into_iter().filter(|txid| !self.is_confirmed_in_tie(txid, receivers)).collect()
+            });
+            // The others are confirmed or replaced.
+            awaited.retain(|txid| pools.values().any(|pool| pool.contains(txid)));
+
+            let mut waiting = pools.iter().filter(|(index, _)| receivers.contains(index));
+            let (node, txid) = waiting.find_map(|(index, pool)| Some((*index, awaited.difference(pool).next()?)))?;
+
+            // The way to a receiver may lead through several nodes.
+            let amount = pools.values().map(|pool| awaited.difference(pool).count() as u64).sum();
+            Some(Lag {
+                amount,
+                text: format!("{} lacks the transaction {txid}, which another node has", node_name(node)),
+            })
+        });
+        self.problems.extend(outcome.err());
+    }
+
+    /// In a tie, one branch may confirm what the mempools of the other branch still have.
+    fn is_confirmed_in_tie(&self, txid: &Txid, nodes: &[usize]) -> bool {
+        let mut clients = nodes.iter().filter_map(|index| self.clients.get(index));
+        self.is_tied && clients.any(|client| client.transaction(txid).is_ok_and(|info| info.place.is_some()))
+    }
+
+    /// Asks all at the same time, and leaves out those that do not answer.
+    fn ask<T: Send>(&mut self, question: impl Fn(&Client) -> Result<T, ClientError> + Sync) -> BTreeMap<usize, T> {
+        let mut answers: BTreeMap<usize, T> = thread::scope(|scope| {
+            let mut tasks = Vec::new();
+            for (index, client) in &self.clients {
+                tasks.push((*index, threads::beside(scope, || question(client))));
+            }
+            tasks.into_iter().filter_map(|(index, task)| Some((index, task.join().ok()?.ok()?))).collect()
+        });
+
+        let silent = Vec::from_iter(self.clients.keys().copied().filter(|index| !answers.contains_key(index)));
+        self.problems.extend(silent.iter().map(|index| format!("{} does not answer", node_name(*index))));
+        self.leave_out(&silent);
+
+        answers.retain(|index, _| self.clients.contains_key(index));
+        answers
+    }
+
+    /// Also leaves out the nodes that can only be reached through these.
+    fn leave_out(&mut self, nodes: &[usize]) {
+        let rest = self.clients.keys().copied().filter(|index| !nodes.contains(index));
+        let side = sides(rest, &self.links).into_iter().find(|side| side.contains(&self.own)).unwrap_or_default();
+        self.clients.retain(|index, _| side.contains(index));
+    }
+}
+
+/// Heights alone would not do as a measure of progress: they also grow on two branches that never meet.
+fn lacking_headers_and_blocks(chains: &BTreeMap<usize, BlockchainInfo>) -> u64 {
+    let best = chains.values().map(|chain| chain.headers.get()).max().unwrap_or(0);
+    let heights = chains.values().flat_map(|chain| [chain.headers, chain.blocks]);
+    heights.map(|height| u64::from(best.saturating_sub(height.get()))).sum()
+}
