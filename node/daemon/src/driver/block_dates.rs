@@ -3,6 +3,7 @@
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use tally_node_core::chain::Chain;
 use tally_primitives::clocks::{BlockTime, Step};
@@ -18,10 +19,15 @@ const MAX_FILE_BYTES: u64 = 64 << 10;
 /// A node that gets more blocks at once is fetching old ones.
 const MAX_NEW_BLOCKS: u32 = 100;
 
+/// Blocks on demand add a hundred steps a second, and the node's thread waits for the file.
+const SAVE_PAUSE: Duration = Duration::from_millis(500);
+
 pub(super) struct BlockDates {
     file: PathBuf,
     /// Of the tip at the last look.
     height: Height,
+    has_unsaved_steps: bool,
+    next_save: Instant,
 }
 
 impl BlockDates {
@@ -36,11 +42,18 @@ impl BlockDates {
         let text = files::read_text(&file, MAX_FILE_BYTES).unwrap_or_default();
         clock::set_steps(serde_json::from_str(&text).unwrap_or_default());
 
-        Some(BlockDates { file, height: chain.tip().height })
+        Some(BlockDates { file, height: chain.tip().height, has_unsaved_steps: false, next_save: Instant::now() })
     }
 
-    /// Notes the blocks that have arrived since the last call.
+    /// Notes the blocks that have arrived since the last call. Call it at least once a second.
     pub(super) fn follow(&mut self, chain: &Chain) {
+        self.note_arrivals(chain);
+        if self.has_unsaved_steps && Instant::now() >= self.next_save {
+            self.save();
+        }
+    }
+
+    fn note_arrivals(&mut self, chain: &Chain) {
         if chain.is_syncing() {
             return;
         }
@@ -52,17 +65,31 @@ impl BlockDates {
 
         let mut clocks = clock::clocks();
         if clocks.add_arrival(Step { height: before.next(), time: BlockTime(tip.time), arrived: clocks.now }) {
-            if let Err(error) = self.save(&clocks.steps) {
-                tracing::warn!("cannot write {}: {error}", self.file.display());
-            }
             clock::set_steps(clocks.steps);
+            self.has_unsaved_steps = true;
         }
     }
 
+    fn save(&mut self) {
+        if let Err(error) = self.write(&clock::clocks().steps) {
+            tracing::warn!("cannot write {}: {error}", self.file.display());
+        }
+        self.has_unsaved_steps = false;
+        self.next_save = Instant::now() + SAVE_PAUSE;
+    }
+
     /// Without a sync, because the node's thread waits for it.
-    fn save(&self, steps: &[Step]) -> io::Result<()> {
+    fn write(&self, steps: &[Step]) -> io::Result<()> {
         let mut file = NewFile::create(&self.file, Readers::Owner)?;
         file.write_all(&serde_json::to_vec(steps)?)?;
         file.rename()
+    }
+}
+
+impl Drop for BlockDates {
+    fn drop(&mut self) {
+        if self.has_unsaved_steps {
+            self.save();
+        }
     }
 }

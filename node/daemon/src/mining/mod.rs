@@ -89,6 +89,7 @@ pub struct MinerStatus {
     name: Option<MinerName>,
     threads: u32,
     limit: Mutex<Option<f64>>,
+    is_working: watch::Sender<bool>,
     rate_bits: AtomicU64,
 }
 
@@ -114,7 +115,27 @@ impl MinerStatus {
             self.engine.resume();
         }
         *current = limit;
+        self.is_working.send_replace(limit != Some(0.0));
         Ok(())
+    }
+
+    /// Waits until the miner needs a new template. A paused one needs none, however many blocks come.
+    async fn needs_work(
+        &self,
+        node: &NodeHandle,
+        better_work: impl Future<Output = Result<(), Stopped>>,
+    ) -> Result<(), Stopped> {
+        better_work.await?;
+        if *self.is_working.borrow() {
+            return Ok(());
+        }
+
+        self.engine.set_job(None);
+        let mut is_working = self.is_working.subscribe();
+        tokio::select! {
+            () = until_set(&mut is_working) => Ok(()),
+            () = node.ended() => Err(Stopped),
+        }
     }
 }
 
@@ -141,6 +162,7 @@ impl Miner {
             name: name.cloned(),
             threads: u32::try_from(config.threads).unwrap_or(u32::MAX),
             limit: Mutex::new(None),
+            is_working: watch::Sender::new(true),
             rate_bits: AtomicU64::new(0),
         });
         // Before there is work: so the limit holds from the first hash.
@@ -166,6 +188,7 @@ impl Miner {
             let fees_at = Instant::now() + FEES_PAUSE;
             let mut refresh = Instant::now() + REFRESH;
             loop {
+                let better_work = self.node.better_work(stamp, fees_at, refresh);
                 tokio::select! {
                     result = self.found.recv() => {
                         let Some(result) = result else { return };
@@ -175,7 +198,7 @@ impl Miner {
                         // If the node refused the block, perhaps for its time, the engine needs new work soon.
                         refresh = refresh.min(Instant::now() + FEES_PAUSE);
                     }
-                    better = self.node.better_work(stamp, fees_at, refresh) => match better {
+                    needed = self.status.needs_work(&self.node, better_work) => match needed {
                         Ok(()) => break,
                         Err(Stopped) => return,
                     },
