@@ -55,24 +55,52 @@ impl Processor {
     /// `None` if this processor is not in the list.
     #[cfg(target_arch = "x86_64")]
     pub fn this() -> Option<Processor> {
-        use std::arch::x86_64::__cpuid;
-        let (maker, signature) = (__cpuid(0).ebx.to_le_bytes(), __cpuid(1).eax);
-        let family = (signature >> 8 & 0xf) + (signature >> 20 & 0xff);
-        let model = (signature >> 4 & 0xf) + (signature >> 12 & 0xf0);
+        let Signature { maker, family, model } = Signature::read();
         let (words, avx2, avx512, sha) = match (&maker, family, model) {
             // Skylake to Tiger Lake, with their Xeons.
             (b"Genu", 6, 78 | 85 | 94 | 106 | 108 | 126 | 140..=142 | 158 | 165) => (4.0, 3.0, 2.0, 1.0 / 3.0),
             // Sapphire Rapids and Emerald Rapids.
             (b"Genu", 6, 143 | 207) => (5.0, 3.0, 2.0, 1.0 / 3.0),
-            // Zen 3 and Zen 4.
-            (b"Auth", 25, _) => (4.0, 4.0, 2.0, 1.0),
+            (b"Auth", ZEN_3_AND_4, _) => (4.0, 4.0, 2.0, 1.0),
             _ => return None,
         };
         Some(Processor { words, avx2, avx512, sha })
     }
 
+    #[cfg(target_arch = "x86_64")]
+    pub fn is_zen_3_or_4() -> bool {
+        let signature = Signature::read();
+        &signature.maker == b"Auth" && signature.family == ZEN_3_AND_4
+    }
+
     #[cfg(not(target_arch = "x86_64"))]
     pub fn this() -> Option<Processor> {
         None
+    }
+}
+
+/// One family of AMD's processors.
+#[cfg(target_arch = "x86_64")]
+const ZEN_3_AND_4: u32 = 25;
+
+/// How a processor names itself.
+#[cfg(target_arch = "x86_64")]
+struct Signature {
+    /// The first letters of the maker's name.
+    maker: [u8; 4],
+    family: u32,
+    model: u32,
+}
+
+#[cfg(target_arch = "x86_64")]
+impl Signature {
+    fn read() -> Signature {
+        use std::arch::x86_64::__cpuid;
+        let bits = __cpuid(1).eax;
+        Signature {
+            maker: __cpuid(0).ebx.to_le_bytes(),
+            family: (bits >> 8 & 0xf) + (bits >> 20 & 0xff),
+            model: (bits >> 4 & 0xf) + (bits >> 12 & 0xf0),
+        }
     }
 }

@@ -16,6 +16,7 @@ use std::arch::x86_64::{
 };
 use std::hint::black_box;
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
 
 use crate::bound::{self, Processor};
 use crate::candidates;
@@ -39,7 +40,9 @@ impl Kernel for ShaNi {
     }
 
     fn versions(&self) -> usize {
-        16
+        // With 64, a Zen 3 is 3 % faster, and a Zen 5 is 2 % slower.
+        static VERSIONS: LazyLock<usize> = LazyLock::new(|| if Processor::is_zen_3_or_4() { 64 } else { 16 });
+        if self.is_available() { *VERSIONS } else { 16 }
     }
 
     fn cycles_at_least(&self, _versions: usize) -> Option<f64> {
