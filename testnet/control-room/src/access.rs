@@ -153,7 +153,12 @@ pub(crate) const CONTROL_LIMIT: Duration = Duration::from_secs(3_600);
 const REPORT_LIMIT: Duration = Duration::from_secs(5);
 
 /// Sends a request to the `up` that uses the directory, and returns its answer or its refusal.
-pub fn ask(layout: &Layout, action: &Action) -> Result<Outcome, Error> {
+pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
+    Ok(ask_with_warning(layout, action)?.answer)
+}
+
+/// The same for a caller that shows warnings.
+pub fn ask_with_warning(layout: &Layout, action: &Action) -> Result<Outcome, Error> {
     #[derive(Deserialize)]
     struct Reply {
         warning: Option<String>,

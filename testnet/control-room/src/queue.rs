@@ -33,7 +33,8 @@ impl Priority {
         );
         let heals =
             matches!(action, Action::Heal { .. } | Action::Start { .. } | Action::Restart { .. } | Action::GoOn {});
-        if stops || heals { Priority::Urgent } else { Priority::Usual }
+        let sets_link = matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Partition { .. });
+        if stops || heals || sets_link { Priority::Urgent } else { Priority::Usual }
     }
 }
 

@@ -43,6 +43,9 @@ pub struct Snapshot {
     pub condition: Vec<Sentence>,
     /// When the model was created; 0 if it has not seen a block yet.
     pub opened_ms: u64,
+    /// When the network last went back to a saved state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_ms: Option<u64>,
     /// The newest change of the rules, if the network can adopt one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_rules: Option<NewRules>,

@@ -56,6 +56,9 @@ const UNKNOWN_MINER: &str = "unknown";
 /// While one observer reads a block, the others do not. After this time it is taken to have failed.
 const ASKING_MS: u64 = 2_000;
 
+/// How long the pages wait for the chain of a restore. A node may not start again.
+const RESTORING_MS: u64 = 5_000;
+
 #[derive(Clone, Debug, Default)]
 pub struct Setup {
     pub network: NetworkView,
@@ -119,6 +122,7 @@ pub struct ViewModel {
     shares_told_ms: u64,
     /// When the model saw its first block.
     opened_ms: u64,
+    restored_ms: Option<u64>,
     speed: f64,
     /// Since when the miners have had this speed, and for how long they had rested before. Half a minute at half speed
     /// is a rest of 15 seconds.
@@ -185,13 +189,21 @@ impl ViewModel {
     }
 
     /// Forgets the chain, the payments and the people, because the network has gone back to a saved state. Solved
-    /// missions stay solved. The pages get the whole state.
+    /// missions stay solved. The pages get the whole state as soon as it is known.
     pub fn start_again(&mut self, now_ms: u64) {
         let mut fresh = ViewModel::new(Setup { wallets: Vec::new(), ..self.setup.clone() });
         fresh.missions.views = std::mem::take(&mut self.missions.views);
         fresh.opened_ms = now_ms;
+        fresh.restored_ms = Some(now_ms);
         fresh.changes.all = true;
         *self = fresh;
+    }
+
+    /// Whether the observers still read the chain of a restore. A page would take each of its blocks for a new one.
+    fn is_restoring(&self, now_ms: u64) -> bool {
+        let is_recent = self.restored_ms.is_some_and(|since| now_ms.saturating_sub(since) < RESTORING_MS);
+        let is_read = |node: &NodeView| node.tip.is_some_and(|tip| self.tree.get(&tip).is_some());
+        is_recent && self.changes.all && !(self.asked.is_empty() && self.nodes.iter().all(is_read))
     }
 
     /// Call this when a node starts or ends. The three values are `None` for a node that does not run.
@@ -442,6 +454,10 @@ impl ViewModel {
     }
 
     pub fn drain(&mut self, now_ms: u64) -> Vec<Event> {
+        if self.is_restoring(now_ms) {
+            return Vec::new();
+        }
+
         self.money_moved |= !self.payments.changed.is_empty();
         self.check_missions(now_ms);
         let mut events = std::mem::take(&mut self.changes.events);
@@ -493,6 +509,7 @@ impl ViewModel {
             speed: self.speed,
             condition: self.condition.clone(),
             opened_ms: self.opened_ms,
+            restored_ms: self.restored_ms,
             new_rules: self.new_rules.clone(),
             class: self.class.clone(),
             selfish: self.attacks.selfish.clone(),

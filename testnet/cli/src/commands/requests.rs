@@ -28,7 +28,7 @@ static IS_PENDING: AtomicBool = AtomicBool::new(false);
 
 /// Sends a control, and prints its warning.
 pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    let outcome = send(layout, || access::ask(layout, action))?;
+    let outcome = send(layout, || access::ask_with_warning(layout, action))?;
     if let Some(warning) = outcome.warning {
         say(&format!("warning: {warning}"));
     }

@@ -50,7 +50,10 @@ pub fn run(args: &RestoreArgs) -> Result<(), Error> {
     Settings::of_existing(&layout)?;
     let lock = lock_if_stopped(&layout)?;
 
-    let unpacked = Unpacked::new(&args.file, &layout)?;
+    let unpacked = Unpacked::new(&args.file, &layout).map_err(|error| match error.hint() {
+        Some(_) => error,
+        None => error.with_hint("nothing was restored, and the network is as it was"),
+    })?;
     let mut request = Request { id: unpacked.id, may_delete: Vec::new() };
     let restored = loop {
         let reply = match lock {

@@ -46,7 +46,8 @@ impl Testnet {
                 return Err(Error::other("the network stops; its next start completes the restore"));
             }
 
-            replacement::finish(&self.layout)?;
+            let hint = "the nodes are stopped; after `testnet down`, the next start completes the restore";
+            replacement::finish(&self.layout).map_err(|error| error.with_hint(hint))?;
             rules::save_old(&self.layout)?;
             forget();
             supervisor.start_restored(&settings, &conditions, params.genesis_hash())?

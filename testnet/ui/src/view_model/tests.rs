@@ -283,3 +283,21 @@ fn a_slowed_miner_keeps_its_own_limit() {
     model.limited(1, 60.0);
     assert_eq!(model.snapshot(START_MS).nodes[1].limit, Some(60.0));
 }
+
+#[test]
+fn a_restore_reaches_the_pages_as_one_state() {
+    let mut model = model();
+    spread(&mut model, &described(1, Some(0), 1, Some(0)), &[0, 1, 2, 3], START_MS);
+    model.start_again(START_MS);
+
+    for node in 0..4 {
+        model.report(node, &report(node, 0, hash(0)));
+    }
+    assert!(model.drain(START_MS).is_empty());
+
+    model.block(&described(0, None, 0, None), START_MS);
+    let events = model.drain(START_MS);
+    let [Event::State(state)] = &events[..] else { panic!("{events:?}") };
+    assert_eq!(Vec::from_iter(state.blocks.iter().map(|block| block.hash)), [hash(0)]);
+    assert_eq!(state.restored_ms, Some(START_MS));
+}

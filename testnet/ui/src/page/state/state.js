@@ -91,6 +91,8 @@ export class ViewModel {
         this.condition = snapshot.condition ?? [];
         /** When the control room was opened. It did not see older blocks arrive. */
         this.opened = snapshot.opened_ms ?? 0;
+        /** When the network last went back to a saved state. @type {number | undefined} */
+        this.restored = snapshot.restored_ms;
         this.pulses = [];
         this.selfish = snapshot.selfish ?? null;
         this.eclipse = snapshot.eclipse ?? null;
@@ -113,10 +115,11 @@ export class ViewModel {
     }
 
     /**
-     * Whether a snapshot is of another network, or from an earlier moment than what is known.
+     * Whether a snapshot is of another network, of a restored one, or from an earlier moment than what is known.
      * @param {Record<string, any>} snapshot
      */
-    isElsewhere({ network, time_ms: time }) {
+    isElsewhere({ network, time_ms: time, restored_ms: restored }) {
+        if (restored !== undefined && restored !== this.restored) return true;
         return time < this.latest || (this.network !== null && network.genesis !== this.network.genesis);
     }
 
