@@ -268,3 +268,19 @@ def test_interrupt_reaches_only_python(network: Network) -> None:
     with pytest.raises(KeyboardInterrupt):
         network.wait(lambda: signal.raise_signal(signal.SIGINT))
     assert network.mine()
+
+
+def test_a_seed_gives_the_hashes_of_the_command_line(tmp_path: Path) -> None:
+    """docs/src/testnet.md shows the same values."""
+    with Network(nodes=1, seed=7) as net:
+        net.save(tmp_path / "start.tar.gz")
+        for _ in range(2):
+            assert net.alice.pay(net.bob, "12.5").txid == "35e35e44d7b7a2c3c53c36ffa7c130850798086c7216d64debd41f9071f12de7"
+            assert net.mine() == "00004872a1a4eff01249cc5f1fb46840509f182942de3f454386294abc956e8d"
+            net.person("carol")
+
+            with pytest.raises(Refused, match="carol"):
+                Network.attach(net.directory).restore(tmp_path / "start.tar.gz")
+            net.restore(tmp_path / "start.tar.gz")
+            assert [wallet.name for wallet in net.wallets] == ["alice", "bob", "miner"]
+            assert net.bob.balance == 1000

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import warnings
 import weakref
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -20,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, SupportsFloat, SupportsIndex, T
 from . import clock, command, programs
 from .amounts import AnyAmount, exactly
 from .contracts import Channel, Policy
-from .errors import Late, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, WrongArgument, expect
+from .errors import Late, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, TallyWarning, WrongArgument, expect
 from .http import ask
 from .interrupts import Shield
 from .lifetime import forget_outputs, started
@@ -46,7 +47,8 @@ STOP_LIMIT = 60
 # Four nodes need less than a megabyte for a short chain, and at most this much for a long one, in bytes.
 MEMORY = 1 << 30
 
-# Blocks are as hard as for miners of this hash rate: some 60,000 hashes, which take a few milliseconds.
+# Blocks are as hard as for miners of this hash rate: some 60,000 hashes, which take a few milliseconds. It is also the default of
+# `tally testnet up --seed`, so both give the same hashes.
 MADE_FOR = "20k"
 
 
@@ -54,6 +56,7 @@ class Network:
     """A new network of nodes that mine only when `mine` is called. It ends with `close`, with its `with` block, with its last name, or with this process.
 
     Methods name a node by its place in `nodes`, by its name or by the object. `web` is a port for the control room, in place of any free one.
+    With a `seed`, the same calls give the same addresses and hashes, as with `tally testnet up --seed`. Everybody can know those keys.
     To use another `tally` than the installed one, set `program` or the variable `TALLY`.
 
     Networks, nodes, wallets and payments can be pickled, for example for a `ProcessPoolExecutor`. The copy controls the
@@ -63,11 +66,19 @@ class Network:
     # The process that runs the nodes, and ends with its input. `None` if another process has started it.
     _up: subprocess.Popen[str] | None = None
     _is_closed = False
+    # Whether `close` deletes its wallets anyway.
+    _is_temporary = False
     nodes: list[Node]
 
-    def __init__(self, nodes: SupportsIndex = 4, *, web: SupportsIndex | None = None, program: str | os.PathLike[str] | None = None) -> None:
+    def __init__(
+        self, nodes: SupportsIndex = 4, *, seed: SupportsIndex | None = None, web: SupportsIndex | None = None, program: str | os.PathLike[str] | None = None
+    ) -> None:
         expect(nodes, int, "a network needs a whole number of nodes", "Network(nodes=4)")
-        self._open(["--nodes", str(nodes), *([] if web is None else ["--web", str(web)])], program)
+        options = ["--nodes", str(nodes), *([] if web is None else ["--web", str(web)])]
+        if seed is not None:
+            expect(seed, int, "a seed is a whole number", "Network(seed=7)")
+            options.append(f"--seed={index(seed)}")
+        self._open(options, program)
 
     @classmethod
     def load(cls, file: str | os.PathLike[str], *, program: str | os.PathLike[str] | None = None) -> Network:
@@ -79,6 +90,7 @@ class Network:
     def _open(self, source: list[str], program: str | os.PathLike[str] | None) -> None:
         self.programs = programs.find(program)
         self.directory = Path(tempfile.mkdtemp(prefix="tallystick-", dir=memory())).resolve()
+        self._is_temporary = True
         forget_outputs()
         started.add(self)
         try:
@@ -245,6 +257,7 @@ class Network:
         """Mines blocks at a node, with real work. Returns the hash of the last one when all nodes that it can reach have it.
 
         With `payments`, it mines one block with exactly these. Raises `Refused` with the rule if they cannot be together in a block.
+        Such a block has another hash in each run, even with a seed.
         """
         expect(blocks, int, "`mine` needs a whole number of blocks", "net.mine(3)")
         blocks = index(blocks)
@@ -340,9 +353,18 @@ class Network:
     def save(self, file: str | os.PathLike[str]) -> None:
         """Saves the whole network as one file, with the secrets of its wallets. Its nodes stop for a moment.
 
-        `Network.load` continues it, and so does `tally testnet up --from`, also on another machine.
+        `restore` goes back to it. `Network.load` continues it, and so does `tally testnet up --from`, also on another machine.
         """
         self._testnet("save", "--", str(Path(file).resolve()))
+        self.settle()
+
+    def restore(self, file: str | os.PathLike[str]) -> None:
+        """Takes the chain, the mempools, the links and the wallets back to a file of `save`, any number of times. The nodes keep their addresses.
+
+        People who were added later are deleted. An attached network raises `Refused` instead, because its wallets are not temporary.
+        """
+        consent = ["--yes"] if self._is_temporary else []
+        self._testnet("restore", *consent, "--", str(Path(file).resolve()))
         self.settle()
 
     def _testnet(self, name: str, *words: str) -> Any:
@@ -352,7 +374,10 @@ class Network:
 
     def control(self, action: str, **fields: object) -> dict[str, Any]:
         """Sends any control of the control room, such as `net.control("speed", factor=0.5)`. The answer's `text` says what was done. Raises `Refused`."""
-        return self._ask("/api/control", {"action": action, **fields})
+        answer = self._ask("/api/control", {"action": action, **fields})
+        if "warning" in answer:
+            warnings.warn(answer["warning"], TallyWarning, command.callers_level())
+        return answer
 
     @property
     def page(self) -> str:
