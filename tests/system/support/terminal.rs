@@ -106,9 +106,10 @@ impl Terminal {
     /// Runs the commands of a block until one does not do what the block shows.
     pub fn run_block(&mut self, fence: &Fence, values: &mut Values) -> Result<(), String> {
         let marks = Marks::of(fence)?;
+        let is_exact = console::has_word(fence, "exact");
         let steps = console::steps(fence);
         let (last, others) = steps.split_last().ok_or("the block has no command")?;
-        others.iter().try_for_each(|step| self.run(step, &marks, values))?;
+        others.iter().try_for_each(|step| self.run(step, &marks, is_exact, values))?;
 
         if console::has_word(fence, "background") {
             return self.start_as(&last.command, &Expected { lines: &last.output, marks: &marks }, values).map(drop);
@@ -116,7 +117,7 @@ impl Terminal {
 
         let repeats_until = console::has_word(fence, "eventually").then(|| Instant::now() + PATIENCE);
         for attempt in 1.. {
-            let Err(problem) = self.run(last, &marks, values) else { break };
+            let Err(problem) = self.run(last, &marks, is_exact, values) else { break };
             if repeats_until.is_none_or(|end| Instant::now() >= end && attempt >= LEAST_ATTEMPTS) {
                 return Err(problem);
             }
@@ -125,7 +126,7 @@ impl Terminal {
         Ok(())
     }
 
-    fn run(&self, step: &Step, marks: &Marks, values: &mut Values) -> Result<(), String> {
+    fn run(&self, step: &Step, marks: &Marks, is_exact: bool, values: &mut Values) -> Result<(), String> {
         let command = self.fill_in(&step.command, values);
         let mut job = self.spawn(&format!("trap 'export -p >\"$VARIABLES\"' EXIT\n{command}"));
 
@@ -146,7 +147,8 @@ impl Terminal {
 
         // The manual hides no output. Other pages may.
         let is_compared = self.has_screen || !step.output.is_empty();
-        if is_compared && !self.compare(&Expected { lines: &step.output, marks }, &lines, values) {
+        let differs = is_compared && !self.compare(&Expected { lines: &step.output, marks }, &lines, values);
+        if differs || (is_exact && lines != step.output) {
             return Err(format!("this prints something else:\n{transcript}"));
         }
         println!("{transcript}");

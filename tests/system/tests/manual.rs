@@ -10,7 +10,7 @@ use tally_net::routers::Namespace;
 use tally_system::terminal::{Terminal, Values};
 
 /// The words of an info string that say how a block runs, and how it is compared.
-const WAYS: [&str; 8] = ["background", "eventually", "second", "copy", "exit", "numbers", "text", "rows"];
+const WAYS: [&str; 9] = ["background", "eventually", "exact", "second", "copy", "exit", "numbers", "text", "rows"];
 
 /// Blocks with these words need more than this test has. `.ci/containers` and `.ci/tor` run theirs.
 const MARKS: [&str; 4] = ["build", "containers", "root", "tor"];
@@ -67,6 +67,7 @@ fn a_wrong_page_fails() {
     assert!(problem("```console\n$ false\n$ true\n```").contains("ends with"));
     assert!(problem("```console\n$ echo hidden\n```").contains("prints something else"));
     assert!(problem("```console,numbers=height:7\n$ true\n```").contains("does not show"));
+    assert!(problem("```console,exact\n$ echo 99e7f00d\n0123abcd\n```").contains("prints something else"));
     assert!(problem("```console,later\n$ true\n```").contains("unknown word"));
     assert!(problem("```sh\ntally node\n```").contains("no test runs"));
 }

@@ -7,6 +7,8 @@ mod agreement;
 mod clocks;
 mod examples;
 mod finding;
+mod repeat;
+mod restore;
 mod rewards;
 mod sequences;
 mod shell;
