@@ -67,26 +67,25 @@ impl Controls {
     pub fn run(&self, action: &Action) -> Result<Outcome, Error> {
         self.hub.note_use();
         let were_cut = self.net.supervisor().wiring().cut.clone();
-        let mut warning = if ends_relay(action) { self.net.settle_if_seeded() } else { None };
+        let earlier_warning = if ends_relay(action) { self.net.settle_if_seeded() } else { None };
 
         let class_answer = self.class.as_ref().and_then(|class| class.control(action));
-        let answer = class_answer.unwrap_or_else(|| self.dispatch(action, &mut warning));
+        let outcome = class_answer.map_or_else(|| self.dispatch(action), |answer| answer.map(Outcome::from));
         self.show_network();
 
         // Only afterwards, so that the page shows the healed links before the reorg.
         if matches!(action, Action::Heal { .. }) {
             self.net.wait_for_links(|link| were_cut.contains(link));
         }
-        let answer = answer?;
-        if begins_relay(action) {
-            warning = warning.or_else(|| self.net.settle_if_seeded());
-        }
-        Ok(Outcome { answer, warning })
+
+        let Outcome { answer, warning } = outcome?;
+        let later_warning = if begins_relay(action) { self.net.settle_if_seeded() } else { None };
+        Ok(Outcome { answer, warning: earlier_warning.or(warning).or(later_warning) })
     }
 
-    fn dispatch(&self, action: &Action, warning: &mut Option<String>) -> Result<Answer, Error> {
-        match action {
-            Action::Mine { node, blocks } => self.mine(node, blocks.unwrap_or(1), warning),
+    fn dispatch(&self, action: &Action) -> Result<Outcome, Error> {
+        let answer = match action {
+            Action::Mine { node, blocks } => return self.mine(node, blocks.unwrap_or(1)),
             Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
                 self.pay(from, to, amount, pay_options(action))
             }
@@ -142,7 +141,8 @@ impl Controls {
                 let changed = model::change_payment(transaction, *output, self.net.person(to)?.address.lock, amount);
                 check_payment(&self.hub.clients(), &changed.map_err(Error::bad)?)
             }
-        }
+        };
+        answer.map(Outcome::from)
     }
 
     fn start_attack(&self, share: f64, confirmations: u32, steps: bool) -> Result<Answer, Error> {
@@ -250,19 +250,17 @@ impl Controls {
         self.set_speed(speed)
     }
 
-    fn mine(&self, name: &str, blocks: u32, warning: &mut Option<String>) -> Result<Answer, Error> {
+    fn mine(&self, name: &str, blocks: u32) -> Result<Outcome, Error> {
         // The crowd pays between any two blocks, so the caller must ask again for the others.
         let most = if self.rush_hour.is_on() { 1 } else { blocks };
         self.rush_hour.cap(name);
 
         let outcome = self.net.generate_at_most(name, blocks, most)?;
-        let answer = outcome.answer;
-        *warning = outcome.warning;
-        if let Answer::Mined { hash, blocks, .. } = answer {
+        if let Answer::Mined { hash, blocks, .. } = outcome.answer {
             self.hub.with(|model, _| model.ordered(hash, blocks));
         }
         self.rush_hour.pay_after_block_of(name);
-        Ok(answer)
+        Ok(outcome)
     }
 
     fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {

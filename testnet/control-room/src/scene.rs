@@ -102,7 +102,7 @@ impl Scene {
 
 fn run_for_scene(controls: &Controls, action: &Action) -> Result<Outcome, Error> {
     match action {
-        Action::StopAttack {} => controls.stop_own_attack().map(|answer| Outcome { answer, warning: None }),
+        Action::StopAttack {} => controls.stop_own_attack().map(Outcome::from),
         _ => controls.run(action),
     }
 }

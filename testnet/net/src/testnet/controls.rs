@@ -364,6 +364,7 @@ impl Testnet {
             }
         }
         self.wait_for_links(|link| [link.from, link.to].contains(&index));
+        self.wait_for_mempool(&nodes[index]);
         Ok(Answer::Started { node: name.to_owned(), pid })
     }
 }

@@ -42,6 +42,12 @@ pub struct Outcome {
     pub warning: Option<String>,
 }
 
+impl From<Answer> for Outcome {
+    fn from(answer: Answer) -> Outcome {
+        Outcome { answer, warning: None }
+    }
+}
+
 /// A request that has returned with a part of its blocks. Its continuation does not wait for the other nodes again.
 pub(super) struct UnfinishedMining {
     node: usize,

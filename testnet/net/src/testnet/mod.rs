@@ -164,6 +164,7 @@ impl Testnet {
 
         let state = self.publish(&mut lock(&self.upkeep))?;
         set_date_of_all(&self.layout, &state.nodes, self.supervisor().clock_ahead_seconds());
+        state.nodes.iter().for_each(|node| self.wait_for_mempool(node));
         let mut started = state.nodes.iter().filter(|node| node.pid.is_some());
         started.try_for_each(|node| self.import_blocks(&node.name).map(drop))
     }

@@ -16,6 +16,7 @@ use tally_testnet_core::topology::{Link, node_name};
 
 use super::Testnet;
 use super::progress::Wait;
+use crate::network::NodeState;
 use crate::nodes::client;
 
 /// A control goes on after this time without progress. A node may refuse what the others have.
@@ -57,6 +58,17 @@ impl Testnet {
             thread::sleep(pause);
         }
         Ok(())
+    }
+
+    /// Waits while a node that has just started loads its last mempool. It answers before that.
+    pub(super) fn wait_for_mempool(&self, node: &NodeState) {
+        let Some(client) = client(&self.layout, node) else { return };
+
+        // The next command finds out what is wrong with a node that gets no further.
+        let _ = self.wait_while_lagging(PATIENCE, || {
+            let mempool = client.mempool_info().ok().filter(|mempool| !mempool.loaded)?;
+            Some(Lag { amount: u64::MAX - mempool.size, text: format!("{} loads its mempool", node.name) })
+        });
     }
 
     /// On a seeded network, waits until all nodes have what can reach them. Otherwise chance would decide whether a
