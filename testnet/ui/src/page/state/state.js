@@ -22,7 +22,13 @@ const NEWS = 30;
  */
 const SAME_NEWS_MS = 3000;
 /** The sentences about the network's state that name the height of its tip. */
-const ABOUT_TIP = ["condition.mining", "condition.pace", "condition.in-sync", "condition.tied", "condition.catching-up"];
+const ABOUT_TIP = [
+    "condition.mining",
+    "condition.pace",
+    "condition.in-sync",
+    "condition.tied",
+    "condition.catching-up",
+];
 
 /** What the state of a change of the rules means. */
 export function rulesInWords({ status, height, statistics: { threshold, period } }) {
