@@ -273,7 +273,7 @@ fn show_follows_a_payment_through_a_fee_bump() {
 fn an_unknown_command_ends_with_everyday_commands() {
     let directory = directory_below_no_testnet();
     for (level, last) in
-        [("", "miner"), ("testnet", "save"), ("wallet", "coins"), ("wallet swap", "next"), ("miner", "kernels")]
+        [("", "miner"), ("testnet", "restore"), ("wallet", "coins"), ("wallet swap", "next"), ("miner", "kernels")]
     {
         let words: Vec<&str> = level.split_whitespace().chain(["xylophone"]).collect();
         let (is_done, _, stderr) = tally(directory.path(), &words);
