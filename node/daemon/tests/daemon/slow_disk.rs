@@ -1,6 +1,7 @@
 //! A disk that takes 200 ms for each sync, and one that stalls.
 
-use std::fs;
+use std::time::Duration;
+use std::{fs, thread};
 
 use serde_json::json;
 use tally_node::machine::failpoint;
@@ -94,4 +95,33 @@ fn a_node_goes_on_after_its_disk_stalls() {
 
     assert_catches_up(&node, &peer);
     assert_eq!(node.stop(), Some(0));
+}
+
+#[test]
+fn a_batch_reports_no_block_before_its_sync() {
+    if skip::without_failpoints(failpoint::IS_ACTIVE) {
+        return;
+    }
+
+    let place = Place::new(&params());
+    let stall = place.directory.path().join("stalled");
+    let environment = [(failpoint::VARIABLE, "blocks.sync.before=stall"), ("STALL_WHILE", stall.to_str().unwrap())];
+    let node = TestNode::start_with(&place, "slow", &[], &environment);
+    node.generate(1);
+    fs::write(&stall, "").unwrap();
+
+    let mine = || ("generatetoaddress", vec![json!(1), json!(another())]);
+    let calls = vec![mine(), ("setclockahead", vec![json!(7)]), ("generatetoaddress", Vec::new()), mine()];
+    let client = node.new_client();
+    let batch = thread::spawn(move || client.call_batch(Duration::from_secs(600), calls).unwrap());
+
+    wait_for("both blocks are mined", || (node.height().get() == 3).then_some(()));
+    let tip = node.tip();
+    assert!(!batch.is_finished());
+
+    fs::remove_file(&stall).unwrap();
+    let results = batch.join().unwrap();
+    assert_eq!(results[1], Ok(json!(7)));
+    assert!(results[2].is_err());
+    assert_eq!(results[3], Ok(json!([tip])));
 }
