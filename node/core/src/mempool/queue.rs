@@ -75,7 +75,7 @@ impl Mempool {
     /// The room of the next block. The best chunk gets in even if it is larger than the cap. Otherwise no fee could
     /// ever confirm it.
     pub(crate) fn next_block_room(&self) -> usize {
-        self.room_for_best_chunk(self.block_room()).min(MAX_BLOCK_ROOM)
+        self.room_for_best_chunk(self.block_room())
     }
 
     /// The next blocks, the first one first. Only those that the caller takes cost time.

@@ -10,7 +10,6 @@ use tally_primitives::hash::Txid;
 use super::{BlockTemplate, select};
 use crate::chain::Chain;
 use crate::mempool::pool::Pool;
-use crate::mempool::queue::MAX_BLOCK_ROOM;
 use crate::mempool::{Entry, Mempool};
 
 impl BlockTemplate {
@@ -40,7 +39,7 @@ fn select_again(pool: &Pool, room: usize) -> Vec<Entry> {
     for entry in in_fixed_order(pool.entries()) {
         copy.insert(Entry { sequence: 0, ..entry });
     }
-    select(&copy, copy.room_for_best_chunk(room).min(MAX_BLOCK_ROOM))
+    select(&copy, copy.room_for_best_chunk(room))
 }
 
 /// Sorts by the number of unconfirmed generations above a transaction, and then by txid. Parents come before their
