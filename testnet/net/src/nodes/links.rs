@@ -259,11 +259,15 @@ pub fn missing_peers(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<
 fn count_agreeing<T: PartialEq>(health: &[Option<Health>], cut: &BTreeSet<Link>, about: fn(&Health) -> T) -> usize {
     let mut open = links(health.len());
     open.retain(|link| !cut.contains(link));
-    let all: Vec<usize> = (0..health.len()).collect();
-    let sides = components(&all, |a, b| open.contains(&Link { from: a.max(b), to: a.min(b) }));
+    let sides = sides(0..health.len(), &open);
 
     let value = |index: usize| health[index].as_ref().map(about);
     sides.iter().map(|side| side.iter().filter(|index| value(**index) == value(side[0])).count()).sum()
+}
+
+/// The groups of these nodes that can reach each other.
+pub(crate) fn sides(nodes: impl Iterator<Item = usize>, links: &[Link]) -> Vec<Vec<usize>> {
+    components(&Vec::from_iter(nodes), |a, b| links.contains(&Link { from: a.max(b), to: a.min(b) }))
 }
 
 #[cfg(test)]

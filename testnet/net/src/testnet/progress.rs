@@ -94,8 +94,7 @@ pub struct LastAnswers(Vec<Option<Health>>);
 pub struct Syncing {
     /// It counts first, because a node's first answer may show that the others lack more than it seemed.
     answered: usize,
-    /// The headers and blocks that these nodes together still lack. Heights alone would not do as a measure: they also
-    /// grow on two branches that never meet.
+    /// The headers and blocks that these nodes together still lack.
     lacking: Reverse<u64>,
 }
 
@@ -114,12 +113,16 @@ impl LastAnswers {
 
     pub fn progress(&self) -> Syncing {
         let nodes = || self.0.iter().flatten();
-        let best = nodes().map(|node| node.headers.get()).max().unwrap_or(0);
-        let lacks = |height: Height| u64::from(best.saturating_sub(height.get()));
-
-        let lacking = nodes().map(|node| lacks(node.headers) + lacks(node.height)).sum();
+        let lacking = lacking(nodes().map(|node| node.headers), nodes().map(|node| node.height));
         Syncing { answered: nodes().count(), lacking: Reverse(lacking) }
     }
+}
+
+/// The headers and blocks that nodes with these heights together lack. Heights alone would not do as a measure of
+/// progress: they also grow on two branches that never meet.
+pub(super) fn lacking(headers: impl Iterator<Item = Height> + Clone, blocks: impl Iterator<Item = Height>) -> u64 {
+    let best = headers.clone().map(Height::get).max().unwrap_or(0);
+    headers.chain(blocks).map(|height| u64::from(best.saturating_sub(height.get()))).sum()
 }
 
 /// How far the slowest node is, unless it is only a few blocks behind.

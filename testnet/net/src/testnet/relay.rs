@@ -11,13 +11,13 @@ use tally_primitives::pow::Work;
 use tally_process::threads;
 use tally_rpc::chain::BlockchainInfo;
 use tally_rpc::client::{Client, ClientError};
-use tally_testnet_core::state::components;
 use tally_testnet_core::topology::{Link, node_name};
 
 use super::Testnet;
-use super::progress::Wait;
+use super::progress::{Wait, lacking};
 use crate::network::NodeState;
 use crate::nodes::client;
+use crate::nodes::links::sides;
 
 /// A control goes on after this time without progress. A node may refuse what the others have.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -108,11 +108,6 @@ impl Testnet {
     }
 }
 
-/// The groups of these nodes that can reach each other.
-fn sides(nodes: impl Iterator<Item = usize>, links: &[Link]) -> Vec<Vec<usize>> {
-    components(&Vec::from_iter(nodes), |a, b| links.contains(&Link { from: a.max(b), to: a.min(b) }))
-}
-
 /// A node, and all that it reaches over quick links. A node that lets a wait fail is left out of the later ones.
 pub(super) struct Neighbours {
     own: usize,
@@ -159,7 +154,9 @@ impl Neighbours {
 
             others = chains.iter().filter(|(_, chain)| !agree(own, chain)).map(|(index, _)| *index).collect();
             let text = format!("{} and {} do not agree on the chain", node_name(self.own), node_name(*others.first()?));
-            Some(Lag { amount: lacking_headers_and_blocks(&chains), text })
+            let headers = chains.values().map(|chain| chain.headers);
+            let blocks = chains.values().map(|chain| chain.blocks);
+            Some(Lag { amount: lacking(headers, blocks), text })
         });
 
         if let Err(problem) = outcome {
@@ -223,11 +220,4 @@ impl Neighbours {
         let side = sides(rest, &self.links).into_iter().find(|side| side.contains(&self.own)).unwrap_or_default();
         self.clients.retain(|index, _| side.contains(index));
     }
-}
-
-/// Heights alone would not do as a measure of progress: they also grow on two branches that never meet.
-fn lacking_headers_and_blocks(chains: &BTreeMap<usize, BlockchainInfo>) -> u64 {
-    let best = chains.values().map(|chain| chain.headers.get()).max().unwrap_or(0);
-    let heights = chains.values().flat_map(|chain| [chain.headers, chain.blocks]);
-    heights.map(|height| u64::from(best.saturating_sub(height.get()))).sum()
 }
