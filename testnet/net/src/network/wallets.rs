@@ -326,7 +326,8 @@ impl<'a> Wallet<'a> {
         fresh.restore(words)?;
         prepare(&fresh)?;
 
-        let (from, to) = (self.layout.wallet(&name), self.layout.wallet(self.person));
+        let from = self.layout.wallet(&name);
+        let to = self.layout.wallet(self.person);
         replace_file(&from, &to).and_then(|()| sync_name(&to)).map_err(Error::file("replace", to))?;
         remove(self.layout, &name, &ENDINGS)?;
         remove(self.layout, self.person, &[RECEIPTS])
