@@ -178,7 +178,8 @@ impl<'a> Plan<'a> {
     fn compare_keys(&self, program: &Program, owner: &str) -> Result<(), Error> {
         let own = self.layout.wallet(owner);
         let saved = self.saved.wallet(owner);
-        if !own.exists() || !saved.exists() || files::read(&own).ok() == files::read(&saved).ok() {
+        let are_equal = || files::read(&own).is_ok_and(|own| files::read(&saved).is_ok_and(|saved| own == saved));
+        if !own.exists() || !saved.exists() || are_equal() {
             return Ok(());
         }
 
@@ -286,3 +287,6 @@ impl<'a> Plan<'a> {
         Ok(paths.iter().filter_map(|path| Some(path.strip_prefix(layout.dir()).ok()?.to_owned())).collect())
     }
 }
+
+#[cfg(test)]
+mod tests;
