@@ -8,8 +8,10 @@ mod address;
 mod block;
 mod branch;
 mod bytes;
+mod forks;
+mod home;
 mod mempool;
-mod overview;
+mod peers;
 mod person;
 mod search;
 mod spender;
@@ -123,7 +125,7 @@ async fn explore(
     let _turn = app.turns.acquire().await;
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let response = match parts.as_slice() {
-        ["" | "index"] => respond(network, format, overview::read_tip(&app, &asked).await),
+        ["" | "index"] => respond(network, format, home::read(&app, &asked).await),
         ["block", id] => respond(network, format, block::read(&app, id, &asked).await),
         ["tx", txid] => respond(network, format, transaction::read(&app, txid, &asked).await),
         ["spender", txid, index] => {
@@ -131,8 +133,8 @@ async fn explore(
         }
         ["address", address] => respond(network, format, address::read(&app, address, &asked).await),
         ["mempool"] => respond(network, format, mempool::read(&app).await),
-        ["peers"] => respond(network, format, overview::read_peers(&app).await),
-        ["forks"] => respond(network, format, overview::read_forks(&app).await),
+        ["peers"] => respond(network, format, peers::read(&app).await),
+        ["forks"] => respond(network, format, forks::read(&app).await),
         ["search"] => respond(network, format, search::read(&app, &asked.q).await),
         _ => refuse(network, format, Failure::unknown(format!("There is no page {path}."))),
     };

@@ -1,11 +1,9 @@
-//! What the node knows: `/` shows its state and the last blocks, `/forks` all branches, and `/peers` the connected peers.
+//! `/`: the node's state, and the last blocks.
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use serde::Serialize;
-use tally_node_core::chain::Chain;
-use tally_node_core::node::peers::peer::PeerInfo;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
@@ -16,15 +14,13 @@ use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
-use tally_rpc::chain::{ChainTip, ChainTipStatus, DeploymentInfo, SignalStatistics};
-use tally_rpc::network::ConnectionType;
+use tally_rpc::chain::{DeploymentInfo, SignalStatistics};
 
-use super::branch::Reason;
 use super::{App, Asked};
 use crate::driver::Core;
 use crate::rpc::methods::chain::{body, difficulty};
 use crate::rpc::methods::mining::{HASH_RATE_BLOCKS, hash_rate};
-use crate::rpc::methods::network::{ConnectedPeer, count_peers, describe};
+use crate::rpc::methods::network::count_peers;
 use crate::web::parts::{self, Failure, Page, Result};
 
 const BLOCKS: u32 = 15;
@@ -83,7 +79,7 @@ struct BlockRow {
     mined_by: Option<MinerName>,
 }
 
-pub(super) async fn read_tip(app: &App, asked: &Asked) -> Result<TipPage> {
+pub(super) async fn read(app: &App, asked: &Asked) -> Result<TipPage> {
     let before =
         asked.before.as_deref().map(|text| parts::height(text).ok_or_else(|| Failure::bad("before must be a height.")));
     let before = before.transpose()?;
@@ -294,186 +290,6 @@ fn drawing(blocks: &[BlockRow], waiting: usize) -> Markup {
                     }
                 }
             }
-        }
-    }
-}
-
-/// Maximum number of branches in the list. The highest are shown.
-const MAX_BRANCHES: usize = 100;
-
-/// Maximum number of blocks in the list of a branch. The highest are shown.
-const MAX_BLOCKS: usize = 20;
-
-#[derive(Serialize)]
-pub(super) struct ForksPage {
-    known: usize,
-    branches: Vec<Branch>,
-}
-
-#[derive(Serialize)]
-struct Branch {
-    #[serde(flatten)]
-    tip: ChainTip,
-    chainwork: Work,
-    #[serde(skip)]
-    reason: Option<Reason>,
-    /// The last block that the branch has in common with the active chain.
-    fork: Option<ForkPoint>,
-    /// The highest blocks of the branch, highest first.
-    blocks: Vec<BlockHash>,
-}
-
-#[derive(Serialize)]
-struct ForkPoint {
-    height: Height,
-    hash: BlockHash,
-}
-
-pub(super) async fn read_forks(app: &App) -> Result<ForksPage> {
-    let page = app.context.ask(|chain| {
-        let mut tips = chain.tips();
-        let known = tips.len();
-        // The active branch stays first.
-        if let Some(others) = tips.get_mut(1..) {
-            others.sort_by_key(|tip| std::cmp::Reverse((tip.height, tip.hash)));
-        }
-        let branches = tips.into_iter().take(MAX_BRANCHES).filter_map(|tip| branch(chain, tip)).collect();
-        ForksPage { known, branches }
-    });
-    Ok(page.await?)
-}
-
-fn branch(chain: &Chain, tip: ChainTip) -> Option<Branch> {
-    let index = chain.index();
-    let id = index.find(&tip.hash)?;
-    let own = usize::try_from(tip.branchlen).unwrap_or(usize::MAX);
-    let blocks = index.ancestry(id).take(own.min(MAX_BLOCKS)).map(|id| index.get(id).hash).collect();
-    let fork = tip.height.checked_sub_blocks(tip.branchlen).filter(|_| own > 0);
-    let fork = fork.and_then(|height| Some(ForkPoint { height, hash: chain.block_at(height)? }));
-    Some(Branch { chainwork: index.get(id).work, reason: Reason::of(chain, &tip.hash), tip, fork, blocks })
-}
-
-/// The state of a branch in one word, and what the node has done with it. `tip.status` alone is not enough, because it
-/// is only about the last block.
-fn status(branch: &Branch) -> (&'static str, &'static str) {
-    let is_stale = branch.reason.is_some_and(Reason::is_stale);
-
-    match branch.tip.status {
-        ChainTipStatus::Active => ("active", "The chain that this node follows."),
-        ChainTipStatus::Invalid => ("invalid", "One of its blocks breaks a rule, or was marked as invalid manually."),
-        ChainTipStatus::HeadersOnly => ("headers only", "Not all of its blocks have been downloaded."),
-        _ if !is_stale => ("pending", "All its blocks are stored."),
-        ChainTipStatus::ValidFork => ("stale", "It was the active chain."),
-        ChainTipStatus::ValidHeaders if branch.tip.connectedlen > 0 => {
-            ("stale", "Its lower blocks were in the active chain.")
-        }
-        ChainTipStatus::ValidHeaders => ("never active", "All its blocks are stored."),
-    }
-}
-
-impl Page for ForksPage {
-    const HERE: &'static str = "/forks";
-
-    fn title(&self) -> String {
-        if self.known == 1 { "One branch".to_owned() } else { format!("{} branches", self.known) }
-    }
-
-    fn content(&self) -> Markup {
-        html! {
-            @if self.branches.len() < self.known { p { "The " (self.branches.len()) " highest are listed." } }
-            @for branch in &self.branches {
-                @let (word, meaning) = status(branch);
-                section.panel.branch {
-                    h2 { "Height " (branch.tip.height) ", " (word) }
-                    p.faint { (meaning) @if let Some(reason) = branch.reason { " It is not active: " (reason.explanation()) } }
-                    dl {
-                        dt { "Tip" } dd { (parts::whole_block(&branch.tip.hash)) }
-                        @if let Some(fork) = &branch.fork {
-                            dt { "Forks at" } dd { "block " (parts::block_at(fork.height)) }
-                            dt { "Own blocks" } dd {
-                                (branch.tip.branchlen) ": "
-                                @for (index, hash) in branch.blocks.iter().enumerate() { @if index > 0 { ", " } (parts::block(hash)) }
-                                @if branch.blocks.len() < usize::try_from(branch.tip.branchlen).unwrap_or(usize::MAX) { " …" }
-                            }
-                            @if branch.tip.connectedlen > 0 {
-                                dt { "Once active" } dd { (branch.tip.connectedlen) " of " (branch.tip.branchlen) ", from the fork up" }
-                            }
-                        }
-                        dt { "Work" } dd { (parts::scaled(branch.chainwork.to_f64())) "hashes" }
-                    }
-                }
-            }
-        }
-    }
-}
-
-#[derive(Serialize)]
-pub(super) struct PeersPage {
-    peers: Vec<PeerRow>,
-}
-
-#[derive(Serialize)]
-struct PeerRow {
-    #[serde(flatten)]
-    peer: ConnectedPeer,
-    /// The highest block that it has announced, or that we have sent to it.
-    height: Option<Height>,
-}
-
-pub(super) async fn read_peers(app: &App) -> Result<PeersPage> {
-    let peers = app.context.node.call(|core, now| {
-        let ready = core.node.peers(now).filter(|peer| peer.ready);
-        let height = |peer: &PeerInfo| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
-        ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
-    });
-    Ok(PeersPage { peers: peers.await? })
-}
-
-fn kind(kind: ConnectionType) -> &'static str {
-    match kind {
-        ConnectionType::Inbound => "inbound",
-        ConnectionType::Manual => "outbound, added manually",
-        ConnectionType::OutboundFullRelay => "outbound",
-        ConnectionType::BlockRelayOnly => "outbound, blocks only",
-        ConnectionType::Feeler => "outbound, to test whether it answers",
-    }
-}
-
-impl Page for PeersPage {
-    const HERE: &'static str = "/peers";
-
-    fn title(&self) -> String {
-        parts::count(self.peers.len(), "peer")
-    }
-
-    fn content(&self) -> Markup {
-        let headings = html! {
-            th { "Address" } th { "Program" } th { "Connection" } th.number { "Ping" } th.number { "Height" }
-            th.number { "Received" } th.number { "Sent" } th { "Since" }
-        };
-        let rows = html! { @for peer in &self.peers { (row(peer)) } };
-        html! {
-            @if self.peers.is_empty() { p { "No peers are connected." } }
-            @else { (parts::table(&headings, &rows)) }
-        }
-    }
-}
-
-fn row(PeerRow { peer: ConnectedPeer { info: peer, route }, height }: &PeerRow) -> Markup {
-    html! {
-        tr {
-            td { (peer.addr) }
-            td { bdi { (peer.subver) } @if let Some(id) = &peer.node_id { br; code.faint { (id) } } }
-            td {
-                (kind(peer.connection_type))
-                @if peer.transport_protocol_type == "v1" { ", " span.warn { "not encrypted" } }
-                br; span.faint { (route) }
-            }
-            td.number { @if let Some(ping) = peer.pingtime { (format!("{:.1} ms", ping * 1000.0)) } @else { "–" } }
-            td.number { @if let Some(height) = height { (height) } @else { "–" } }
-            td.number { (parts::grouped(peer.bytesrecv)) }
-            td.number { (parts::grouped(peer.bytessent)) }
-            (parts::time_cell(peer.conntime))
         }
     }
 }

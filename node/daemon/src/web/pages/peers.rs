@@ -1,0 +1,82 @@
+//! `/peers`: the connected peers.
+
+use maud::{Markup, html};
+use serde::Serialize;
+use tally_node_core::node::peers::peer::PeerInfo;
+use tally_primitives::units::Height;
+use tally_rpc::network::ConnectionType;
+
+use super::App;
+use crate::rpc::methods::network::{ConnectedPeer, describe};
+use crate::web::parts::{self, Page, Result};
+
+#[derive(Serialize)]
+pub(super) struct PeersPage {
+    peers: Vec<PeerRow>,
+}
+
+#[derive(Serialize)]
+struct PeerRow {
+    #[serde(flatten)]
+    peer: ConnectedPeer,
+    /// The highest block that it has announced, or that we have sent to it.
+    height: Option<Height>,
+}
+
+pub(super) async fn read(app: &App) -> Result<PeersPage> {
+    let peers = app.context.node.call(|core, now| {
+        let ready = core.node.peers(now).filter(|peer| peer.ready);
+        let height = |peer: &PeerInfo| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
+        ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
+    });
+    Ok(PeersPage { peers: peers.await? })
+}
+
+fn kind(kind: ConnectionType) -> &'static str {
+    match kind {
+        ConnectionType::Inbound => "inbound",
+        ConnectionType::Manual => "outbound, added manually",
+        ConnectionType::OutboundFullRelay => "outbound",
+        ConnectionType::BlockRelayOnly => "outbound, blocks only",
+        ConnectionType::Feeler => "outbound, to test whether it answers",
+    }
+}
+
+impl Page for PeersPage {
+    const HERE: &'static str = "/peers";
+
+    fn title(&self) -> String {
+        parts::count(self.peers.len(), "peer")
+    }
+
+    fn content(&self) -> Markup {
+        let headings = html! {
+            th { "Address" } th { "Program" } th { "Connection" } th.number { "Ping" } th.number { "Height" }
+            th.number { "Received" } th.number { "Sent" } th { "Since" }
+        };
+        let rows = html! { @for peer in &self.peers { (row(peer)) } };
+        html! {
+            @if self.peers.is_empty() { p { "No peers are connected." } }
+            @else { (parts::table(&headings, &rows)) }
+        }
+    }
+}
+
+fn row(PeerRow { peer: ConnectedPeer { info: peer, route }, height }: &PeerRow) -> Markup {
+    html! {
+        tr {
+            td { (peer.addr) }
+            td { bdi { (peer.subver) } @if let Some(id) = &peer.node_id { br; code.faint { (id) } } }
+            td {
+                (kind(peer.connection_type))
+                @if peer.transport_protocol_type == "v1" { ", " span.warn { "not encrypted" } }
+                br; span.faint { (route) }
+            }
+            td.number { @if let Some(ping) = peer.pingtime { (format!("{:.1} ms", ping * 1000.0)) } @else { "–" } }
+            td.number { @if let Some(height) = height { (height) } @else { "–" } }
+            td.number { (parts::grouped(peer.bytesrecv)) }
+            td.number { (parts::grouped(peer.bytessent)) }
+            (parts::time_cell(peer.conntime))
+        }
+    }
+}
