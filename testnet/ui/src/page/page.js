@@ -164,6 +164,7 @@ export class Page {
         this.pulses = new Pulses(this.network, model);
         this.opened = new Opened(model, source, (thing) => {
             this.choose(thing && thing.kind !== "node" ? thing.id : null);
+            this.chain.markOpened(thing?.kind === "block" ? thing.id : null);
             if (thing?.kind !== "node" && !source.inside) this.network.chosen.choose(null);
         });
         // A simulated node shows more of itself.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::json;
+use serde_json::{Value, json};
 use tally_examiner::chain::Chain;
 use tally_examiner::peer::Peer;
 use tally_primitives::params::Params;
@@ -33,6 +33,89 @@ fn everything_is_on_one_screen() {
              return Boolean(box) && box.left >= 0 && box.right <= innerWidth; }})()"
         );
         room.sees(&format!("the newest block at {width} x {height}"), || room.browser.eval(&inside) == true);
+    }
+    room.browser.no_complaints();
+}
+
+/// Opens the card of a block, and waits until it has the header from the node.
+fn open_card(room: &RoomPage, hash: &str) {
+    let block: Value = room.net.client(0).call("getblock", vec![json!(hash)]).expect("it answers");
+    let root = block["merkleroot"].as_str().expect("a hash");
+
+    room.click(&format!("[data-block='{hash}'] .face"));
+    room.sees("its Merkle root", || room.browser.texts("#block-facts dd").iter().any(|text| text == root));
+}
+
+#[test]
+fn a_card_names_header_and_merkle_root() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]);
+    room.control(&json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "1" }));
+    let hash = room.mine(0);
+
+    for (language, term) in [("en", "Merkle root"), ("de", "Merkle-Wurzel")] {
+        room.arrive(&format!("{}/?language={language}", room.web));
+        open_card(&room, &hash);
+
+        let terms = room.browser.texts("#block-facts dt");
+        assert_eq!(terms[0], "Header");
+        assert_eq!(terms[2], term);
+    }
+    room.browser.no_complaints();
+}
+
+#[test]
+fn the_opened_block_is_marked() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]);
+    let first = room.mine(0);
+    let second = room.mine(0);
+    let only_marks = |wanted: &[&str]| {
+        let announced = "[...document.querySelectorAll('.cube[aria-expanded=true]')].map((one) => one.dataset.block)";
+        let ringed = "[...document.querySelectorAll('.cube .ring')]\
+                      .filter((one) => getComputedStyle(one).display !== 'none')\
+                      .map((one) => one.closest('.cube').dataset.block)";
+        assert_eq!(room.browser.eval(announced), json!(wanted), "for screen readers");
+        assert_eq!(room.browser.eval(ringed), json!(wanted), "in the picture");
+    };
+
+    open_card(&room, &first);
+    only_marks(&[&first]);
+
+    open_card(&room, &second);
+    let third = room.mine(0);
+    room.sees("a new block", || room.browser.count(&format!("[data-block='{third}']")) == 1);
+    only_marks(&[&second]);
+
+    room.click("#close-block");
+    only_marks(&[]);
+    room.browser.no_complaints();
+}
+
+/// The buttons of the bar and the card that are beyond the screen, or behind something.
+const UNREACHABLE: &str = "[...document.querySelectorAll('.actions button, #close-block')].filter((one) => {
+    const { left, right, top, bottom } = one.getBoundingClientRect();
+    const isHiddenAt = (y) => document.elementFromPoint((left + right) / 2, y) !== one;
+    return one.checkVisibility() && (isHiddenAt(top + 2) || isHiddenAt(bottom - 2));
+}).map((one) => one.id)";
+
+#[test]
+fn buttons_stay_on_the_screen() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0", "--spacing", "1"]);
+    // These payments make the stage higher than a phone's screen, and the card higher than its space.
+    for _ in 0..6 {
+        room.control(&json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "1" }));
+    }
+    let hash = room.mine(0);
+
+    for size in [(390, 844), (1280, 720)] {
+        for language in ["en", "de"] {
+            room.arrive(&format!("{}/?language={language}", room.web));
+            room.sees("the payments", || room.browser.count("#transfers li") >= 2);
+            everything_is_in_sight(&room.browser, &[size], language);
+            assert_eq!(room.browser.eval(UNREACHABLE), json!([]), "{language}, {size:?}");
+
+            open_card(&room, &hash);
+            assert_eq!(room.browser.eval(UNREACHABLE), json!([]), "with a card, {language}, {size:?}");
+        }
     }
     room.browser.no_complaints();
 }

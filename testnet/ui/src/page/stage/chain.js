@@ -22,6 +22,8 @@ const LETTERS = { wide: 7, narrow: 9 };
 /** A block has a dot for each payment, in up to two rows. */
 const DOTS = { most: 10, inRow: 5, step: 20, radius: 8, y: 67 };
 const MIDDLE = ROOMY.block / 2;
+/** The distance from a block to the ring that marks it. The ring must fit between two lanes. */
+const RING_GAP = 9;
 
 export class Chain {
     /**
@@ -46,6 +48,8 @@ export class Chain {
         );
         this.box.append(this.drawing);
         this.blocks = new Map();
+        /** The hash of the block whose card is open. @type {string | null} */
+        this.opened = null;
         this.origin = null;
         this.width = 1792;
         const chosen = (event) => event.target.closest("[data-block]")?.dataset.block;
@@ -66,6 +70,15 @@ export class Chain {
         if (width === 0 || width === this.width) return false;
         this.width = width;
         return true;
+    }
+
+    /**
+     * Marks the block whose card is open.
+     * @param {string | null} opened Its hash.
+     */
+    markOpened(opened) {
+        this.opened = opened;
+        for (const [hash, { root }] of this.blocks) setAttribute(root, "aria-expanded", String(hash === opened));
     }
 
     /** @param {import("../state/show.js").Shown} picture */
@@ -89,6 +102,7 @@ export class Chain {
         const keep = new Set(shown.map(({ block }) => block.hash));
         keepRows(this.blocks, (hash) => keep.has(hash));
         for (const one of shown) this.place(one, picture);
+        this.markOpened(this.opened);
         // Screen readers and the keyboard follow this order.
         arrange(
             this.world,
@@ -172,7 +186,7 @@ export class Chain {
             lengthAdjust: "spacingAndGlyphs",
         });
         const payments = svg("g", { class: "paid" });
-        const inner = svg("g", {}, face(), miner, height, payments);
+        const inner = svg("g", {}, face(), ring(), miner, height, payments);
         const root = svg(
             "g",
             { "data-block": block.hash, "data-height": block.height, tabindex: 0, role: "button" },
@@ -308,6 +322,11 @@ function highestShown({ branches, places }, columns) {
 }
 
 const face = () => svg("rect", { class: "face", width: ROOMY.block, height: ROOMY.block, rx: 18 });
+
+function ring() {
+    const side = ROOMY.block + 2 * RING_GAP;
+    return svg("rect", { class: "ring", x: -RING_GAP, y: -RING_GAP, width: side, height: side, rx: 18 + RING_GAP });
+}
 
 /**
  * Draws a dot for each payment of a block, or their number if they are too many.

@@ -30,16 +30,11 @@ pub fn content() -> Markup {
             (ending())
             // What a source of events adds: a panel that covers the people while it is shown, and a row above the bar.
             aside #more-beside .beside {}
-            section #opened .opened aria-labelledby="opened-title" hidden {
-                h2 #opened-title data-say="block.title" {}
-                dl #block-facts {}
-                p {
-                    a #block-link target="_blank" rel="noopener" data-say="block.explorer" {}
-                    button #close-block type="button" data-say="page.close" {}
-                }
-            }
             div #more-row .row { (course::chosen_mission()) }
-            div #bar { (pay_form()) (menus()) output #network-answer .answer {} (buttons()) }
+            div #dock {
+                (opened())
+                div #bar { (pay_form()) (menus()) output #network-answer .answer {} (buttons()) }
+            }
             // It is at the top of the screen. But each block takes a press of Tab, so a keyboard reaches them last.
             section #chain .chain data-say-label="stage.chain" {}
         }
@@ -73,6 +68,20 @@ fn ending() -> Markup {
                 button #retry-attack type="button" {}
                 button #leave-ending .primary type="button" data-say="ending.leave" {}
             }
+        }
+    }
+}
+
+/// The card of a block, a payment or a node.
+fn opened() -> Markup {
+    html! {
+        section #opened .opened aria-labelledby="opened-title" hidden {
+            div.heading {
+                h2 #opened-title data-say="block.title" {}
+                a #block-link target="_blank" rel="noopener" data-say="block.explorer" {}
+                button #close-block type="button" data-say="page.close" {}
+            }
+            dl #block-facts {}
         }
     }
 }

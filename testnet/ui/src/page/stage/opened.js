@@ -71,7 +71,7 @@ export class Opened {
         }[kind]();
         setText(byId("opened-title"), name);
         byId("block-facts").replaceChildren(
-            ...rows.flatMap(([term, value]) => [html("dt", {}, term), html("dd", {}, value)]),
+            ...rows.flatMap(([term, value, name]) => [html("dt", { class: name }, term), html("dd", {}, value)]),
         );
         byId("block-link").hidden = !link;
         setAttribute(byId("block-link"), "href", link);
@@ -84,12 +84,10 @@ export class Opened {
     }
 
     block(block) {
-        const { header } = this;
         const rows = [
+            [say("block.header"), say("block.header-size")],
+            ...this.headerFields(block).map(([term, value]) => [term, value, "field"]),
             [say("block.hash"), zerosMarked(block.hash)],
-            [say("block.before"), block.height === 0 ? say("block.is-first") : zerosMarked(block.prev)],
-            [say("block.nonce"), header ? figure(header.nonce) : block.private ? say("block.secret") : "…"],
-            [say("block.time"), this.model.clock(1000 * (header?.time ?? block.time))],
             [
                 say("block.miner"),
                 block.height === 0 ? say("block.nobody") : (minerName(block.miner) ?? say("block.unknown")),
@@ -101,6 +99,22 @@ export class Opened {
             rows,
             link: block.private ? null : this.explorer(`block/${block.hash}`),
         };
+    }
+
+    /**
+     * In the order of their bytes. Only the node's answer has the Merkle root and the nonce.
+     * @param {{ height: number, prev: string, time: number, private?: boolean }} block
+     * @returns {[term: string, value: string | Element][]}
+     */
+    headerFields(block) {
+        const { header } = this;
+        const unknown = block.private ? say("block.secret") : "…";
+        return [
+            [say("block.before"), block.height === 0 ? say("block.is-first") : zerosMarked(block.prev)],
+            [say("block.root"), header ? html("span", { class: "hash" }, header.root) : unknown],
+            [say("block.time"), this.model.clock(1000 * (header?.time ?? block.time))],
+            [say("block.nonce"), header ? figure(header.nonce) : unknown],
+        ];
     }
 
     payments(block) {
