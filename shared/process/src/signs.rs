@@ -44,6 +44,26 @@ pub fn bar(share: f64, columns: u8) -> String {
     "█".repeat(eighths / 8) + ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
 }
 
+/// A fold, such as `──+26─`, is as wide as this many blocks.
+#[doc(hidden)]
+pub const FOLD_BLOCKS: usize = 3;
+
+/// One branch of a fork, as wide as `room` blocks of two columns. If the `longest` branch needs more, all shrink by
+/// the same factor and fold their lowest blocks. So the longer one is drawn longer.
+#[doc(hidden)]
+pub fn branch(sign: &str, blocks: usize, longest: usize, room: usize) -> String {
+    let block = format!("─{sign}");
+    let length = (blocks * room / longest.max(1)).max(FOLD_BLOCKS + 1);
+
+    let drawing = if blocks <= length {
+        block.repeat(blocks)
+    } else {
+        let shown = length - FOLD_BLOCKS;
+        format!("─{:─^5}{}", format!("+{}", blocks - shown), block.repeat(shown))
+    };
+    format!("{drawing:<width$}", width = 2 * room)
+}
+
 /// A drawing as the terminal can show it: in ASCII, unless the locale has UTF-8.
 pub fn shown(drawing: &str) -> Cow<'_, str> {
     if has_unicode() { drawing.into() } else { in_ascii(drawing).into() }

@@ -123,13 +123,10 @@ fn root(now: &AttackState) -> String {
 /// The width of `└─back`, and of the gap before the caption.
 const LABEL_COLUMNS: usize = 9;
 
-/// A fold, such as `──+26─`, is as wide as this many blocks.
-const FOLD_BLOCKS: usize = 3;
-
 /// How many blocks fit between the label and the caption. Each takes two columns.
 fn room_for_blocks(now: &AttackState, [honest, hers]: &[Branch; 2], columns: usize) -> usize {
     let text = root(now).len() + LABEL_COLUMNS + honest.caption.len().max(hers.caption.len());
-    (columns.saturating_sub(text) / 2).max(FOLD_BLOCKS + 2)
+    (columns.saturating_sub(text) / 2).max(signs::FOLD_BLOCKS + 2)
 }
 
 /// Both chains, one above the other.
@@ -138,26 +135,12 @@ fn draw_chains(now: &AttackState, both: &[Branch; 2], colours: Colours, columns:
     let longest = honest.blocks.max(hers.blocks);
     let room = room_for_blocks(now, both, columns).min(longest);
 
-    // Both shrink by the same factor, so that the longer one is drawn longer.
-    let draw = |branch: &Branch| {
-        let length = (branch.blocks * room / longest.max(1)).max(FOLD_BLOCKS + 1);
-        format!("{:<width$}   {}", draw_blocks(branch, length), branch.caption, width = 2 * room)
-    };
+    let draw =
+        |branch: &Branch| format!("{}   {}", signs::branch(branch.sign, branch.blocks, longest, room), branch.caption);
 
     let root = root(now);
     let indent = " ".repeat(root.len());
     vec![format!("{root}┬─pay─{}", draw(honest)), colours.bad(&format!("{indent}└─back{}", draw(hers)))]
-}
-
-/// A branch in the room for `length` blocks. If it has more, the lowest are folded.
-fn draw_blocks(branch: &Branch, length: usize) -> String {
-    let block = format!("─{}", branch.sign);
-    if branch.blocks <= length {
-        return block.repeat(branch.blocks);
-    }
-
-    let shown = length - FOLD_BLOCKS;
-    format!("─{:─^5}{}", format!("+{}", branch.blocks - shown), block.repeat(shown))
 }
 
 /// Each sign, and its meaning.
