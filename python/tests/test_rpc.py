@@ -106,6 +106,7 @@ def test_answers_have_their_types(net: Network) -> None:
         ("getblockcount", ()),
         ("getblockhash", (1,)),
         ("getchaintips", ()),
+        ("getforks", ()),
         ("getdeploymentinfo", ()),
         ("getdifficulty", ()),
         ("gettxout", (txid, 0)),

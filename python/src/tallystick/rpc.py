@@ -105,6 +105,36 @@ class ChainTip(TypedDict):
     status: Literal["invalid", "headers-only", "valid-headers", "valid-fork", "active"]
 
 
+class ForkSide(TypedDict):
+    """The blocks of one branch above a fork. A long side has only its first and its last ones in `blocks`."""
+
+    length: int
+    work: str
+    blocks: list[dict[str, object]]
+
+
+class Fork(TypedDict):
+    """A branch outside the active chain, beside the active blocks up to the first that had more work."""
+
+    root: dict[str, object]
+    active: ForkSide
+    other: ForkSide
+    standing: Literal["less_work", "equal_work", "downloading", "not_connected", "invalid"]
+    invalid_from: int | None
+    once_active: int
+    blocks_since: int
+    payments: list[dict[str, object]]
+    unlisted: dict[str, int]
+    unread_blocks: int
+
+
+class Forks(TypedDict):
+    """The answer to `getforks`."""
+
+    count: int
+    newest: list[Fork]
+
+
 class UnspentOutput(TypedDict):
     """The answer to `gettxout`."""
 
@@ -855,6 +885,10 @@ class Rpc:
     def getchaintips(self) -> list[ChainTip]:
         """Every branch that the node knows, with its status."""
         return self("getchaintips")
+
+    def getforks(self) -> Forks:
+        """The ten newest forks: both sides up to the block that decided, and the payments outside the active chain."""
+        return self("getforks")
 
     def getdifficulty(self) -> float:
         """The network's easiest target divided by the tip's."""

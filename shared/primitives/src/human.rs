@@ -177,6 +177,15 @@ pub fn mean_duration(seconds: f64) -> String {
     }
 }
 
+/// A number such as `4.8 million`, with this many decimals. Below a million, it is the whole number.
+#[doc(hidden)]
+pub fn large_number(number: f64, decimals: usize) -> String {
+    match LARGE_NUMBERS.iter().find(|(_, factor)| number >= *factor) {
+        Some((name, factor)) => format!("{:.decimals$} {name}", number / factor),
+        None => format!("{number:.0}"),
+    }
+}
+
 /// A whole number from 10 on. A smaller one gets two significant digits, without zeros at the end.
 fn rounded(number: f64) -> String {
     const MAX_DECIMALS: u8 = 12;

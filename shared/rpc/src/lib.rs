@@ -27,6 +27,7 @@
 //! | `query` | reads what people type or paste into a search |
 //! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`chain`] | results about blocks and the coin set |
+//! | `forks` | both sides of a fork, and what has become of its payments |
 //! | [`mempool`] | results about waiting transactions |
 //! | [`outbid`] | why a transaction is not in the next block |
 //! | [`mining`] | results about mining, and the block template |
@@ -50,6 +51,8 @@ pub mod error;
 pub mod events;
 pub mod fate;
 pub mod fields;
+#[doc(hidden)]
+pub mod forks;
 pub mod jsonrpc;
 pub mod mempool;
 pub mod methods;

@@ -143,6 +143,7 @@ methods! {
         Read "getblockheader" [required("blockhash"), optional("verbose")] "A header: fields (default) or 80 bytes in hex."
         Read "getdeploymentinfo" [optional("blockhash")] "Which rule changes are signalled or active, for the block after `blockhash` or after the tip."
         Read "getchaintips" [] "Every branch that the node knows. `status` is that of its last block, and `connectedlen` says how many of its blocks were once in the active chain."
+        Read "getforks" [] "The ten newest forks: both sides up to the block that decided, and what has become of the payments outside the active chain."
         Read "getdifficulty" [] "The network's easiest target divided by the tip's."
         Read "gettxout" [required("txid"), required("n"), optional("include_mempool")] "An unspent output (UTXO), or null."
         Read "gettxoutsetinfo" [] "Count, sum and hash of the UTXO set."

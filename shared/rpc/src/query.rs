@@ -21,6 +21,7 @@ const MIN_WRAPPED_LETTERS: usize = 60;
 pub enum Query {
     Overview,
     Mempool,
+    Forks,
     Tip,
     /// A name that the caller knows.
     Person(String),
@@ -133,6 +134,7 @@ pub fn keyword(word: &str) -> Option<Query> {
     Some(match word.to_ascii_lowercase().as_str() {
         "blocks" | "chain" | "status" => Query::Overview,
         "mempool" | "fees" => Query::Mempool,
+        "forks" => Query::Forks,
         "tip" | "latest" | "last" | "block" | "height" => Query::Tip,
         "genesis" => Query::Search { text: "0".to_owned(), kind: Kind::Block },
         _ => return None,

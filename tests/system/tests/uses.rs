@@ -57,6 +57,8 @@ fn why_does_nobody_do_this_to_bitcoin() {
     ];
     user.sees("testnet attack --auto --dir testnet/data --share 0.9", &bill);
     user.sees("wallet history bob", &["+50.00000000 lost in a reorganisation"]);
+    let fork = [" against ", "┬─", "✗", "alice → bob 50 TALLY is lost: a double spend in block"];
+    user.sees("show forks", &fork);
 }
 
 #[test]
@@ -76,6 +78,9 @@ fn first_guesses_that_only_read_are_answered() {
     user.sees("mempool", &["The mempool has 0"]);
     user.sees("block 5", &["Block 5, mined by node-1"]);
     user.sees("show #5", &["Block 5, mined by node-1"]);
+    let root = format!("Merkle root  {}", user.json("show 5")["merkleroot"].as_str().unwrap());
+    user.sees("show 5", &["Its header", &root]);
+    user.sees("show forks", &["This node has seen no fork"]);
     user.sees("wallet balance bob", &["1000.00000000 TALLY"]);
     user.sees("wallet utxos", &["100.00000000"]);
 

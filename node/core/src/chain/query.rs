@@ -78,19 +78,22 @@ impl Chain {
     pub fn tips(&self) -> Vec<ChainTip> {
         let active = self.tip_id();
         let others = self.index.leaves().iter().copied().filter(|id| *id != active);
-        let tips = std::iter::once(active).chain(others).map(|id| {
-            let entry = self.index.get(id);
-            let fork = self.index.fork(id, active);
-            let above_fork = |id: EntryId| self.index.get(id).height.get() - self.index.get(fork).height.get();
-            ChainTip {
-                hash: entry.hash,
-                height: entry.height,
-                branchlen: above_fork(id),
-                connectedlen: above_fork(self.last_connected(id, fork)),
-                status: self.tip_status(id),
-            }
-        });
-        tips.collect()
+        std::iter::once(active).chain(others).map(|id| self.describe_tip(id)).collect()
+    }
+
+    /// The branch that ends with this block.
+    pub fn describe_tip(&self, id: EntryId) -> ChainTip {
+        let entry = self.index.get(id);
+        let fork = self.index.fork(id, self.tip_id());
+        let above_fork = |id: EntryId| self.index.get(id).height.get() - self.index.get(fork).height.get();
+
+        ChainTip {
+            hash: entry.hash,
+            height: entry.height,
+            branchlen: above_fork(id),
+            connectedlen: above_fork(self.last_connected(id, fork)),
+            status: self.tip_status(id),
+        }
     }
 
     /// The highest block of a branch that was ever connected, as all below it were; the fork if there is none.

@@ -33,6 +33,7 @@ use crate::store::query::QueryError;
 
 pub use access::Guard;
 pub use methods::mining::Coinbases;
+pub use methods::summaries::Summaries;
 pub use server::{refuse_during_repair, serve};
 
 pub type Result<T, E = RpcError> = std::result::Result<T, E>;
@@ -56,6 +57,7 @@ pub struct Context {
     pub miner: Option<Arc<MinerStatus>>,
     pub stratum: Option<Arc<Stratum>>,
     pub coinbases: Coinbases,
+    pub summaries: Summaries,
     /// Becomes true when the node must stop.
     pub stop: watch::Sender<bool>,
 }

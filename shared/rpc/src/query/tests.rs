@@ -28,6 +28,12 @@ fn heights_are_read_as_pages_write_them() {
 }
 
 #[test]
+fn a_person_comes_before_a_keyword() {
+    assert_eq!(query("forks"), Ok(Query::Forks));
+    assert_eq!(Query::read("forks", |name| name == "forks"), Ok(Query::Person("forks".to_owned())));
+}
+
+#[test]
 fn an_id_is_never_a_height() {
     assert_eq!(query("tx 1065"), search("1065…", Kind::Transaction));
     assert_eq!(query("tx latest"), search("latest", Kind::Transaction));

@@ -15,7 +15,7 @@ use tally_primitives::units::Height;
 use tally_primitives::{date, encode};
 use tally_process::tally::commands_in;
 use tally_process::terminal::has_unicode;
-use tally_rpc::chain::BlockchainInfo;
+use tally_rpc::chain::{BlockchainInfo, HeaderInfo};
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
@@ -113,17 +113,8 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
         Ok(count @ 1..) => counted(count, "confirmation"),
         _ => "not in the active chain".to_owned(),
     };
-    let mut lines = vec![format!("Block {}{mined_by}, {standing}", header.height), format!("  hash      {hash}")];
-    let mut json = json!(header);
-    if let Some(previous) = header.previousblockhash {
-        lines.push(format!("  target    {}", json["target"].as_str().unwrap_or_default()));
-        lines.push(format!("  nonce     {}, which makes the hash lower than the target", header.nonce));
-        lines.push(format!("  previous  {previous}"));
-    }
-    let clocks = source.clocks();
-    let age = clocks.block_age(BlockTime(header.time)).short();
-    lines.push(format!("  time      {} UTC, {age} ago", date::utc(header.time)));
-    lines.extend(clocks.note_on_block_time().map(|note| format!("            {note}")));
+    let mut lines = vec![format!("Block {}{mined_by}, {standing}", header.height), format!("  hash         {hash}")];
+    lines.extend(describe_header(source, &header));
     lines.push(String::new());
 
     let tip = header.height.saturating_add(u32::try_from(header.confirmations - 1).unwrap_or(0));
@@ -143,9 +134,29 @@ pub fn block(source: &Source, hash: &BlockHash) -> Result<Shown> {
         let Parties { payer, payee, amount } = source.owners.parties(transaction);
         json!({ "txid": transaction.txid(), "payer": payer, "payee": payee, "paid": amount })
     };
+    let mut json = json!(header);
     json["miner"] = json!(miner);
     json["transactions"] = transactions.iter().map(entry).collect();
     Ok(Shown { lines, json })
+}
+
+/// The genesis block has no parent, and needs no proof of work.
+fn describe_header(source: &Source, header: &HeaderInfo) -> Vec<String> {
+    let mut lines = vec![String::new(), "Its header, whose 80 bytes give that hash:".to_owned()];
+    lines.extend(header.previousblockhash.map(|previous| format!("  previous     {previous}")));
+    lines.push(format!("  Merkle root  {}", header.merkleroot));
+    lines.push(format!("{:15}the hash of all its transactions", ""));
+
+    let clocks = source.clocks();
+    let age = clocks.block_age(BlockTime(header.time)).short();
+    lines.push(format!("  time         {} UTC, {age} ago", date::utc(header.time)));
+    lines.extend(clocks.note_on_block_time().map(|note| format!("{:15}{note}", "")));
+
+    if header.previousblockhash.is_some() {
+        lines.push(format!("  target       {}", header.target));
+        lines.push(format!("  nonce        {}, which makes the hash lower than the target", header.nonce));
+    }
+    lines
 }
 
 /// Empty if the node has only the header.
@@ -172,6 +183,10 @@ pub fn summary(transaction: &Transaction, owners: &Owners) -> String {
     }
 
     let Some(parties) = owners.describe(transaction) else { return format!("{amount} TALLY") };
-    let arrow = if has_unicode() { "→" } else { "->" };
-    format!("{} {amount}", parties.replace('→', arrow))
+    format!("{} {amount}", with_arrows(&parties))
+}
+
+/// A text with the arrows that the terminal can show.
+pub fn with_arrows(text: &str) -> String {
+    text.replace('→', if has_unicode() { "→" } else { "->" })
 }

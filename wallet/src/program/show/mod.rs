@@ -2,6 +2,7 @@
 
 mod blocks;
 mod coins;
+mod forks;
 mod mempool;
 mod query;
 mod raw;
@@ -40,6 +41,7 @@ Examples:
   tally show c9a6 --wait   a transaction, as soon as it is confirmed
   tally show c9a6:0        a coin: where it was made, and who spent it
   tally show bob           a person or an address: balance and coins
+  tally show forks         both sides of the newest forks, and the dropped payments
   tally show 01000000...   a raw transaction or block, rule by rule; nothing is sent
   tally show --node 3      what another node of the local testnet sees
 
@@ -49,8 +51,8 @@ Exit codes: 0 done, 1 not found, 2 wrong usage, 4 refused by the node, 5 no node
 #[derive(Debug, Parser)]
 #[command(name = "show", after_help = EXAMPLES)]
 pub struct ShowArgs {
-    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip`, `mempool`, raw hex, a file with hex, or
-    /// `-` for standard input [default: the last blocks]
+    /// A height, an id or its start, TXID:INDEX, a name, an address, `tip`, `mempool`, `forks`, raw hex, a file with
+    /// hex, or `-` for standard input [default: the last blocks]
     what: Option<String>,
     /// People also type `show block 5`, and paste hex with spaces.
     #[arg(hide = true)]
@@ -146,6 +148,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         _ if args.raw => return Err(raw::needs_bytes()),
         Query::Overview => return blocks::overview(&source),
         Query::Mempool => return mempool::mempool(&source),
+        Query::Forks => return forks::forks(&source),
         Query::Person(name) => match address_of(&name) {
             Some(address) => return coins::of_person(&source, &address, args.json),
             None => search(&source, &name)?,

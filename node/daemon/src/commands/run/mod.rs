@@ -41,7 +41,7 @@ use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, random_b
 use crate::mining::{Miner, MinerStatus, Stratum};
 use crate::network::quic::UseQuic;
 use crate::network::{Lan, Transport, TransportConfig, listen};
-use crate::rpc::{self, Coinbases, Context};
+use crate::rpc::{self, Coinbases, Context, Summaries};
 use crate::store::Store;
 use crate::store::directory::RULES_FILE;
 use crate::web;
@@ -248,6 +248,7 @@ async fn serve(
         miner: miner.clone(),
         stratum,
         coinbases: Coinbases::new(config.payout.clone(), config.mine_name.as_ref(), random_bytes()?),
+        summaries: Summaries::default(),
         stop,
     });
     start_servers(process, &context, sockets, tasks)?;

@@ -6,6 +6,7 @@ pub(crate) mod chain;
 mod check;
 pub(crate) mod fate;
 pub(crate) mod fees;
+pub(crate) mod forks;
 pub(super) mod generate;
 pub(crate) mod mining;
 pub(crate) mod network;
@@ -13,6 +14,7 @@ mod package;
 mod refusals;
 pub(crate) mod search;
 pub(crate) mod spenders;
+pub(crate) mod summaries;
 pub(crate) mod transactions;
 
 use serde::Serialize;
@@ -43,6 +45,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "getblockheader" => chain::getblockheader(c, a).await,
         "getdeploymentinfo" => chain::getdeploymentinfo(c, a).await,
         "getchaintips" => json_of(&c.ask(Chain::tips).await?),
+        "getforks" => forks::getforks(c).await,
         "getdifficulty" => json_of(&chain::difficulty(&c.params, c.node.chain_status()?.tip.bits)),
         "invalidateblock" => chain::judge(c, a, Node::invalidate_block).await,
         "reconsiderblock" => chain::judge(c, a, Node::reconsider_block).await,

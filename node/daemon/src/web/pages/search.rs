@@ -24,6 +24,7 @@ pub(super) struct SearchPage {
 enum ItemKind {
     Overview,
     Mempool,
+    Forks,
     Block,
     Transaction,
     Coin,
@@ -40,6 +41,7 @@ pub(super) async fn read(app: &App, asked: &str) -> Result<SearchPage> {
     let (text, kind) = match query {
         Query::Overview => return Ok(SearchPage { kind: ItemKind::Overview, path: "/".to_owned() }),
         Query::Mempool => return Ok(SearchPage { kind: ItemKind::Mempool, path: "/mempool".to_owned() }),
+        Query::Forks => return Ok(SearchPage { kind: ItemKind::Forks, path: "/forks".to_owned() }),
         Query::Person(name) => {
             let found = Vec::from_iter(addresses_of(&name).into_iter().cloned().map(Found::Address));
             return page_of(app, &name, Kind::Any, &found).await;

@@ -1,0 +1,84 @@
+//! What lists and drawings say about a block. A block never changes, so the node reads it once and remembers this.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use tally_primitives::block::Block;
+use tally_primitives::hash::{BlockHash, LockHash};
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::sync::lock;
+use tally_primitives::units::Height;
+use tally_rpc::forks::BlockLabel;
+
+use super::chain::body;
+use crate::rpc::{Context, Result};
+
+/// Several times as many as the explorer's pages show together.
+const MAX_SUMMARIES: usize = 4096;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BlockId {
+    pub height: Height,
+    pub hash: BlockHash,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Summary {
+    pub time: u32,
+    pub size: usize,
+    /// The transactions without the coinbase.
+    pub payments: usize,
+    pub miner_name: Option<MinerName>,
+    pub reward_lock: Option<LockHash>,
+}
+
+/// If it is full, it forgets the lowest block.
+#[derive(Debug, Default)]
+pub struct Summaries(Mutex<BTreeMap<BlockId, Summary>>);
+
+/// `None` if the node has only the header.
+pub(crate) async fn summary(context: &Context, id: BlockId) -> Result<Option<Summary>> {
+    let Summaries(remembered) = &context.summaries;
+    if let Some(summary) = lock(remembered).get(&id) {
+        return Ok(Some(summary.clone()));
+    }
+
+    let Some(block) = body(context, id.hash).await? else { return Ok(None) };
+    let summary = Summary::of(&block, id.height);
+
+    let mut remembered = lock(remembered);
+    if remembered.len() >= MAX_SUMMARIES {
+        remembered.pop_first();
+    }
+    remembered.insert(id, summary.clone());
+    Ok(Some(summary))
+}
+
+impl Summary {
+    fn of(block: &Block, height: Height) -> Summary {
+        // The outputs of the genesis block are the network's initial allocations. Nobody mined them.
+        let coinbase = block.transactions.first();
+        let mined = coinbase.filter(|_| height > Height::GENESIS);
+        let reward = mined.and_then(|coinbase| coinbase.outputs.iter().max_by_key(|output| output.value));
+
+        Summary {
+            time: block.header.time,
+            size: block.encoded_size(),
+            payments: block.transactions.len().saturating_sub(1),
+            miner_name: coinbase.and_then(MinerName::of_coinbase),
+            reward_lock: reward.map(|output| output.lock),
+        }
+    }
+}
+
+impl BlockId {
+    pub(crate) fn label(self, summary: Option<&Summary>) -> BlockLabel {
+        BlockLabel {
+            height: self.height,
+            hash: self.hash,
+            payments: summary.map(|summary| summary.payments),
+            mined_by: summary.and_then(|summary| summary.miner_name.clone()),
+            reward_lock: summary.and_then(|summary| summary.reward_lock),
+        }
+    }
+}

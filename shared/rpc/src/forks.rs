@@ -1,0 +1,360 @@
+//! `getforks`: both sides of the newest forks, and what has become of the payments outside the active chain. The
+//! explorer and `tally show forks` draw these facts, and say them in the same words.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use tally_primitives::conflict::Outcome;
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::human::large_number;
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::owners::Owners;
+use tally_primitives::pow::Work;
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{Amount, Height};
+
+/// More digits would not help to compare two amounts of work.
+const MAX_DECIMALS: usize = 9;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Forks {
+    /// Number of all forks that the node has seen.
+    pub count: usize,
+    /// Those with the highest blocks, highest first.
+    pub newest: Vec<Fork>,
+}
+
+/// A branch outside the active chain, beside the active blocks that it competes with.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Fork {
+    /// The last block that both sides have.
+    pub root: BlockLabel,
+    /// Up to the first block with more work than `other`, or else up to the tip.
+    pub active: Side,
+    pub other: Side,
+    pub standing: Standing,
+    /// The first invalid block of `other`.
+    pub invalid_from: Option<Height>,
+    /// How many blocks of `other` were once in the active chain.
+    pub once_active: u32,
+    /// Number of active blocks above `active`.
+    pub blocks_since: u32,
+    /// Some of the payments of `other`. Those that the active chain and the mempool lack come first.
+    pub payments: Vec<BranchPayment>,
+    pub unlisted: Unlisted,
+    /// Blocks of `other` whose payments are missing here: the node has no body, or has reached its limit.
+    pub unread_blocks: u32,
+}
+
+/// Why a branch is not active.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Standing {
+    LessWork,
+    EqualWork,
+    /// It has more work, but the node lacks some of its blocks.
+    Downloading,
+    /// The same, but all blocks are stored.
+    NotConnected,
+    Invalid,
+}
+
+/// The blocks of one branch above the root.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Side {
+    pub length: u32,
+    /// Of these blocks alone.
+    pub work: Work,
+    /// Lowest first. A long side has only its first and its last blocks here.
+    pub blocks: Vec<BlockLabel>,
+}
+
+/// What a drawing says about a block.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BlockLabel {
+    pub height: Height,
+    pub hash: BlockHash,
+    /// Its transactions without the coinbase. `None` if the node has only the header.
+    pub payments: Option<usize>,
+    /// The name in the coinbase, or else the owner of `reward_lock`.
+    pub mined_by: Option<MinerName>,
+    /// The lock to which the coinbase pays most. Nobody has mined the genesis block.
+    pub reward_lock: Option<LockHash>,
+}
+
+/// A transaction, with what a list says about it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Payment {
+    pub txid: Txid,
+    /// Without the change, which may be a guess.
+    pub paid: Amount,
+    /// `alice → bob`, if one of them has a name.
+    pub parties: Option<String>,
+    pub transaction: Transaction,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BranchPayment {
+    #[serde(flatten)]
+    pub payment: Payment,
+    /// Its block outside the active chain.
+    pub block: BlockHash,
+    pub height: Height,
+    pub fate: Fate,
+}
+
+/// What has become of a payment in a block outside the active chain.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "status", rename_all = "snake_case")]
+pub enum Fate {
+    /// The active chain has it too.
+    Confirmed { block: BlockHash, height: Height },
+    /// It is in the mempool.
+    Waiting,
+    /// Another transaction spends one of its coins. That one has no `height` while it is unconfirmed.
+    Conflict { winner: Payment, height: Option<Height>, outcome: Outcome },
+    /// It spends a reward of its branch, or a payment that has lost a conflict.
+    NoCoin,
+    /// The node has found neither the payment nor a conflict.
+    Absent,
+}
+
+/// The numbers of the payments that a fork does not list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unlisted {
+    pub confirmed: usize,
+    pub waiting: usize,
+    /// The node has not searched for conflicts with these.
+    pub absent: usize,
+}
+
+/// The two lines beside a branch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Caption {
+    pub work: String,
+    pub state: String,
+}
+
+/// The parts of a sentence about a payment: "… is `state`: `reason`."
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Verdict {
+    pub state: &'static str,
+    pub reason: String,
+}
+
+impl Forks {
+    pub fn headline(&self) -> String {
+        match self.count {
+            0 => "This node has seen no fork".to_owned(),
+            count => format!("This node has seen {}", counted(count, "fork")),
+        }
+    }
+
+    /// Names miners, payers and payees.
+    pub fn learn_names(&mut self, owners: &Owners) {
+        for fork in &mut self.newest {
+            for block in fork.active.blocks.iter_mut().chain(&mut fork.other.blocks).chain([&mut fork.root]) {
+                block.learn_name(owners);
+            }
+
+            for BranchPayment { payment, fate, .. } in &mut fork.payments {
+                payment.learn_names(owners);
+                if let Fate::Conflict { winner, .. } = fate {
+                    winner.learn_names(owners);
+                }
+            }
+        }
+    }
+}
+
+impl Standing {
+    /// Whether the branch is on its way into the active chain.
+    pub fn is_pending(self) -> bool {
+        matches!(self, Standing::Downloading | Standing::NotConnected)
+    }
+
+    /// Whether the branch has lost. After a tie, it can still win with one block.
+    pub fn has_lost(self) -> bool {
+        matches!(self, Standing::LessWork | Standing::Invalid)
+    }
+}
+
+impl Fork {
+    pub fn headline(&self) -> String {
+        let active = counted(self.active.length as usize, "block");
+        let other = counted(self.other.length as usize, "block");
+
+        let contest = match self.standing {
+            Standing::LessWork => format!("{active} against {}", self.other.length),
+            Standing::EqualWork => format!("a tie, {active} against {}", self.other.length),
+            Standing::Downloading | Standing::NotConnected => format!("a pending branch of {other}"),
+            Standing::Invalid => format!("an invalid branch of {other}"),
+        };
+        format!("After block {}: {contest}", self.root.height)
+    }
+
+    pub fn active_caption(&self) -> Caption {
+        let state = match self.blocks_since {
+            0 => "the active chain".to_owned(),
+            since => format!("the active chain, with {} since", counted(since as usize, "more block")),
+        };
+        Caption { work: self.describe_work(&self.active), state }
+    }
+
+    pub fn other_caption(&self) -> Caption {
+        let state = match self.standing {
+            Standing::LessWork if self.once_active == self.other.length => "dropped".to_owned(),
+            Standing::LessWork if self.once_active == 0 => "never active on this node".to_owned(),
+            Standing::LessWork => {
+                format!("dropped, after {} had been active", self.once_active)
+            }
+            Standing::EqualWork => "not active".to_owned(),
+            Standing::Downloading | Standing::NotConnected => "pending".to_owned(),
+            Standing::Invalid => "invalid".to_owned(),
+        };
+        Caption { work: self.describe_work(&self.other), state: format!("the other branch: {state}") }
+    }
+
+    /// Has as many decimals as it takes to tell the two sides apart.
+    fn describe_work(&self, side: &Side) -> String {
+        if side.length == 0 {
+            return "no block".to_owned();
+        }
+
+        let active = self.active.work.to_f64();
+        let other = self.other.work.to_f64();
+        let decimals = (1..=MAX_DECIMALS).find(|each| large_number(active, *each) != large_number(other, *each));
+
+        let hashes = large_number(side.work.to_f64(), decimals.unwrap_or(1));
+        format!("{} with {hashes} hashes of work", counted(side.length as usize, "block"))
+    }
+
+    /// Why the node follows the one side and not the other.
+    pub fn reason(&self) -> String {
+        let decider = self.root.height.saturating_add(self.active.length);
+
+        match self.standing {
+            Standing::LessWork if self.active.length <= self.other.length => format!(
+                "With block {decider}, the active chain had more work, though not more blocks: its blocks were harder \
+                 to find."
+            ),
+            Standing::LessWork => format!("With block {decider}, the active chain had more work."),
+            Standing::EqualWork => {
+                "Both have equal work, so this node stays on the one that it had first. The next block decides."
+                    .to_owned()
+            }
+            Standing::Downloading => {
+                "The other branch has more work, but this node lacks some of its blocks.".to_owned()
+            }
+            Standing::NotConnected => {
+                "The other branch has more work, but this node has not connected its blocks.".to_owned()
+            }
+            Standing::Invalid => format!(
+                "Block {} of the other branch breaks a rule, or was marked as invalid manually. No work makes up for that.",
+                self.invalid_from.unwrap_or_default()
+            ),
+        }
+    }
+
+    pub fn verdict_on(&self, fate: &Fate) -> Verdict {
+        let lost = if self.standing.has_lost() { "lost" } else { "not in the active chain" };
+
+        let (state, reason) = match fate {
+            Fate::Confirmed { height, .. } => ("confirmed", format!("block {height} of the active chain has it too")),
+            Fate::Waiting => ("waiting", "it is in the mempool, for another block".to_owned()),
+            Fate::Conflict { winner, height: None, .. } => {
+                ("in conflict", format!("an unconfirmed transaction spends the same coin ({winner})"))
+            }
+            Fate::Conflict { height: Some(height), outcome: Outcome::Replaced, .. } => {
+                ("replaced", format!("block {height} of the active chain has a version that pays the same recipients"))
+            }
+            Fate::Conflict { winner, height: Some(height), .. } => {
+                (lost, format!("a double spend in block {height} of the active chain spends the same coin ({winner})"))
+            }
+            Fate::NoCoin => (lost, "it spends a coin that only its own branch has".to_owned()),
+            Fate::Absent => {
+                ("not in the active chain", "the mempool lacks it too, and no double spend was found".to_owned())
+            }
+        };
+        Verdict { state, reason }
+    }
+
+    /// Whether the recipients of a payment have lost their money.
+    pub fn has_undone(&self, fate: &Fate) -> bool {
+        let is_gone = match fate {
+            Fate::Conflict { height, outcome, .. } => height.is_some() && *outcome != Outcome::Replaced,
+            Fate::NoCoin => true,
+            Fate::Confirmed { .. } | Fate::Waiting | Fate::Absent => false,
+        };
+        is_gone && self.standing.has_lost()
+    }
+
+    /// The sentences after the list of payments.
+    pub fn remarks(&self) -> Vec<String> {
+        let Unlisted { confirmed, waiting, absent } = self.unlisted;
+        let mut remarks = Vec::new();
+
+        if absent > 0 {
+            let payments = counted(absent, "more payment");
+            remarks.push(format!(
+                "The active chain and the mempool lack {payments}, for which this node has not searched a double spend."
+            ));
+        }
+        if waiting > 0 {
+            remarks.push(format!("The mempool has {}.", counted(waiting, "more payment")));
+        }
+        if confirmed > 0 {
+            remarks.push(format!("The active chain has {}.", counted(confirmed, "more payment")));
+        }
+
+        if self.unread_blocks > 0 {
+            let blocks = counted(self.unread_blocks as usize, "block");
+            remarks.push(format!("This node could not look at the payments of {blocks}."));
+        } else if self.payments.is_empty() {
+            remarks.push("The other branch has no payments.".to_owned());
+        }
+
+        if self.standing == Standing::LessWork {
+            remarks.push(match self.other.length {
+                1 => "The reward in the other branch does not count.".to_owned(),
+                length => format!("The {length} rewards in the other branch do not count."),
+            });
+        }
+        remarks
+    }
+}
+
+impl BlockLabel {
+    pub fn learn_name(&mut self, owners: &Owners) {
+        let owner = self.reward_lock.and_then(|lock| owners.of(&lock)?.to_string().parse().ok());
+        self.mined_by = self.mined_by.take().or(owner);
+    }
+}
+
+impl Payment {
+    pub fn of(transaction: &Transaction, owners: &Owners) -> Payment {
+        Payment {
+            txid: transaction.txid(),
+            paid: owners.paid(transaction),
+            parties: owners.describe(transaction),
+            transaction: transaction.clone(),
+        }
+    }
+
+    fn learn_names(&mut self, owners: &Owners) {
+        *self = Payment::of(&self.transaction, owners);
+    }
+}
+
+impl fmt::Display for Payment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} TALLY", self.parties.as_deref().unwrap_or("a payment of"), self.paid.short())
+    }
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests;
