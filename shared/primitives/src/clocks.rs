@@ -154,6 +154,12 @@ impl Step {
 }
 
 impl Age {
+    /// Negative for a time ahead.
+    #[doc(hidden)]
+    pub fn seconds(self) -> i64 {
+        self.seconds
+    }
+
     /// For a column of ages: without `ago`, and `0 s` for a time ahead.
     pub fn short(self) -> String {
         duration(self.seconds.max(0).unsigned_abs())

@@ -25,6 +25,16 @@ pub fn root_and_mutation(leaves: &[Wtxid]) -> (MerkleRoot, bool) {
     (MerkleRoot::from_bytes(row.first().copied().unwrap_or_default()), mutated)
 }
 
+/// Every row of the tree, from the leaves to the root. It has no row if there are no leaves.
+#[doc(hidden)]
+pub fn rows(leaves: &[Wtxid]) -> Vec<Vec<MerkleRoot>> {
+    let first: Vec<Node> = leaves.iter().map(|leaf| leaf.to_bytes()).collect();
+    let first = Some(first).filter(|row| !row.is_empty());
+
+    let rows = core::iter::successors(first, |row| (row.len() > 1).then(|| next_row(row)));
+    rows.map(|row| row.into_iter().map(MerkleRoot::from_bytes).collect()).collect()
+}
+
 fn next_row(row: &[Node]) -> Vec<Node> {
     let pairs: Vec<_> = row.chunks(2).map(|pair| joined(&pair[0], pair.last().unwrap_or(&pair[0]))).collect();
     sha256d_each(&pairs)

@@ -9,6 +9,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`page`] | the frame of every page, and its stylesheet |
+//! | `live` | the script that keeps a page of the explorer up to date |
 //! | [`site`] | the address that a visitor used, whatever proxies are in front |
 //! | [`security`] | which requests are answered, and the headers of every answer |
 //! | [`door`] | pages that only open for visitors with a token |
@@ -23,6 +24,8 @@
 pub mod accepting;
 pub mod door;
 pub mod listener;
+#[doc(hidden)]
+pub mod live;
 pub mod page;
 pub mod pieces;
 mod places;

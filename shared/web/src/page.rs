@@ -42,6 +42,12 @@ pub struct Frame<'a> {
 impl Frame<'_> {
     /// The whole page. All text in `content` and in the frame is escaped.
     pub fn around(&self, content: &Markup) -> Markup {
+        self.around_with(&html! {}, &html! {}, content)
+    }
+
+    /// The same with more elements in the `head`, and after the navigation.
+    #[doc(hidden)]
+    pub fn around_with(&self, head: &Markup, tools: &Markup, content: &Markup) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -54,6 +60,7 @@ impl Frame<'_> {
                     link rel="stylesheet" href=(STYLESHEET);
                     @if let Some(style) = self.style { link rel="stylesheet" href=(style); }
                     @if let Some(script) = self.script { script type="module" src=(script) {} }
+                    (head)
                 }
                 body {
                     a.skip href="#content" { "Skip to the content" }
@@ -64,6 +71,7 @@ impl Frame<'_> {
                                 a href=(link.href) aria-current=[(link.href == self.here).then_some("page")] { (link.text) }
                             }
                         }
+                        (tools)
                     }
                     main #content { (content) }
                 }

@@ -4,6 +4,8 @@
 //! begin with `tally_`, or with `process_` for what Prometheus expects of every process. `/health` says whether the node
 //! is synchronised, for load balancers and scripts.
 
+mod chain;
+mod colours;
 mod flow;
 mod pages;
 mod parts;
@@ -27,6 +29,7 @@ use tally_process::files::{MAX_SMALL_BYTES, read_text};
 use tally_rpc::token::TokenError;
 use tally_web::door::{Door, Porter};
 use tally_web::listener::Limited;
+use tally_web::live;
 use tally_web::page::{css, stylesheet};
 use tally_web::security::{AllowedHosts, protect_site};
 use tally_web::server::{Encryption, Server};
@@ -78,6 +81,7 @@ pub fn serve(
         .with_state(Arc::clone(&context))
         .route("/style.css", get(stylesheet))
         .route(EXPLORER_STYLE, get(async || css(include_str!("explorer.css"))))
+        .route(live::SCRIPT_PATH, get(live::script))
         .fallback_service(pages::explorer(Arc::clone(&context), names));
     if let Some(guard) = guard {
         let site = format!("Tallystick {}", context.params.name);

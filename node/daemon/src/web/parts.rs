@@ -2,7 +2,7 @@
 //! drawing of transactions.
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::json;
@@ -13,11 +13,11 @@ use tally_primitives::date;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::human::ShortId;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::is_misleading;
 use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, RpcError};
+use tally_web::live;
 use tally_web::page::{Frame, Link};
 
 use super::{EXPLORER_STYLE, flow};
@@ -31,8 +31,8 @@ pub(super) type Result<T, E = Failure> = std::result::Result<T, E>;
 const LINKS: [Link<'static>; 4] = [
     Link { href: "/", text: "Chain" },
     Link { href: "/mempool", text: "Mempool" },
-    Link { href: "/peers", text: "Peers" },
     Link { href: "/forks", text: "Forks" },
+    Link { href: "/peers", text: "Peers" },
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,47 +122,68 @@ impl From<StoreError> for Failure {
 #[derive(Clone, Debug)]
 pub(super) struct FoundDamage(pub(super) String);
 
-pub(super) fn respond<P: Page>(network: &str, format: Format, page: Result<P>) -> Response {
-    let page = match page {
-        Ok(page) => page,
-        Err(failure) => return refuse(network, format, failure),
-    };
-    let response = match (format, page.elsewhere()) {
-        (Format::Json, _) => json_answer(StatusCode::OK, &page),
-        (Format::Html, Some(path)) => Redirect::to(path).into_response(),
-        (Format::Html, None) => html_page(network, StatusCode::OK, &page.title(), P::HERE, &page.content()),
-    };
-    vary(response)
+/// How one request is answered.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reply<'a> {
+    pub network: &'a str,
+    pub format: Format,
+    /// Set for the pages that update themselves.
+    pub version: Option<&'a str>,
 }
 
-pub(super) fn refuse(network: &str, format: Format, Failure { status, reason, damage }: Failure) -> Response {
-    let mut response = match format {
-        Format::Json => json_answer(status, &json!({ "status": status.as_u16(), "error": reason })),
-        Format::Html => {
-            let title = status.canonical_reason().unwrap_or("Error");
-            html_page(network, status, title, "", &html! { p { (reason) } })
-        }
-    };
-    if damage {
-        response.extensions_mut().insert(FoundDamage(reason));
+impl Reply<'_> {
+    pub(super) fn with<P: Page>(self, page: Result<P>) -> Response {
+        let page = match page {
+            Ok(page) => page,
+            Err(failure) => return self.refuse(failure),
+        };
+        let response = match (self.format, page.elsewhere()) {
+            (Format::Json, _) => json_answer(StatusCode::OK, &page),
+            (Format::Html, Some(path)) => Redirect::to(path).into_response(),
+            (Format::Html, None) => self.html_page(StatusCode::OK, &page.title(), P::HERE, &page.content()),
+        };
+        vary(response)
     }
-    vary(response)
+
+    pub(super) fn refuse(self, Failure { status, reason, damage }: Failure) -> Response {
+        // A transaction that the node does not know may still arrive. Other failures have no version: a wrong request
+        // stays wrong, and an open page must ask again after a failure of the node.
+        let reply = Reply { version: self.version.filter(|_| status == StatusCode::NOT_FOUND), ..self };
+
+        let mut response = match self.format {
+            Format::Json => json_answer(status, &json!({ "status": status.as_u16(), "error": reason })),
+            Format::Html => {
+                let title = status.canonical_reason().unwrap_or("Error");
+                reply.html_page(status, title, "", &html! { p { (reason) } })
+            }
+        };
+        if damage {
+            response.extensions_mut().insert(FoundDamage(reason));
+        }
+        vary(response)
+    }
+
+    fn html_page(self, status: StatusCode, title: &str, here: &str, content: &Markup) -> Response {
+        let site = format!("Tallystick {}", self.network);
+        let frame = Frame { site: &site, title, links: &LINKS, here, script: None, style: Some(EXPLORER_STYLE) };
+        let script = html! { @if self.version.is_some() { (live::script_element()) } };
+        let content = html! {
+            div.title {
+                h1 { (title) }
+                @if let Some(version) = self.version { (live::controls(version)) }
+            }
+            (content)
+        };
+
+        let page = frame.around_with(&script, &search_form(), &content);
+        let policy = [(header::CONTENT_SECURITY_POLICY, live::content_security_policy())];
+        (status, policy, Html(page.into_string())).into_response()
+    }
 }
 
 fn vary(mut response: Response) -> Response {
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept"));
     response
-}
-
-fn html_page(network: &str, status: StatusCode, title: &str, here: &str, content: &Markup) -> Response {
-    let site = format!("Tallystick {network}");
-    let frame = Frame { site: &site, title, links: &LINKS, here, script: None, style: Some(EXPLORER_STYLE) };
-    let content = html! {
-        (search_form())
-        h1 { (title) }
-        (content)
-    };
-    (status, frame.response(&content)).into_response()
 }
 
 fn json_answer(status: StatusCode, answer: &impl Serialize) -> Response {
@@ -179,7 +200,7 @@ fn search_form() -> Markup {
     html! {
         form.search role="search" action="/search" {
             label for="q" { "Find a block, transaction or address" }
-            input #q name="q" value="" placeholder="height, start of an id, address or name" autocomplete="off" spellcheck="false" maxlength="8000" required;
+            input #q name="q" value="" placeholder="height, id, address or name" autocomplete="off" spellcheck="false" maxlength="8000" required;
             button { "Find" }
         }
     }
@@ -261,24 +282,6 @@ pub(super) fn count(number: usize, noun: &str) -> String {
     format!("{} {noun}{}", grouped(number as u64), if number == 1 { "" } else { "s" })
 }
 
-pub(super) fn miner(name: &MinerName) -> Markup {
-    html! { span.miner { i class={ "dot " (miner_class(Some(name))) } {} bdi { (name) } } }
-}
-
-const HUES: usize = 10;
-
-/// The class of a miner's colour in the common stylesheet. `node-3` has the third colour, here and in the control room.
-/// Names without a number have any colour.
-pub(super) fn miner_class(name: Option<&MinerName>) -> String {
-    let Some(name) = name else {
-        return "m-unknown".to_owned();
-    };
-    let letters = name.as_str().trim_end_matches(|letter: char| letter.is_ascii_digit());
-    let number = name.as_str()[letters.len()..].parse::<usize>().ok();
-    let hue = number.map_or_else(|| name.as_str().bytes().map(usize::from).sum(), |number| number % HUES + HUES - 1);
-    format!("m{}", hue % HUES)
-}
-
 /// A height, if the text is one. A hash may also have only digits, but is longer.
 pub(super) fn height(text: &str) -> Option<Height> {
     let is_number = text.len() <= 10 && text.bytes().all(|letter| letter.is_ascii_digit());
@@ -329,7 +332,7 @@ pub(super) fn confirmation_time(height: Height, seconds: u32) -> Markup {
     let arrived = clocks.date_of_block(height, BlockTime(seconds));
     html! {
         time datetime=(date::iso(arrived.0)) { (utc(arrived.0)) }
-        " " span.faint { "(" (clocks.time_since(arrived)) ")" }
+        " " span.faint { "(" (age(clocks.time_since(arrived))) ")" }
     }
 }
 
@@ -337,7 +340,7 @@ pub(super) fn confirmation_time(height: Height, seconds: u32) -> Markup {
 pub(super) fn time_cell(seconds: u32) -> Markup {
     let clocks = clock::clocks();
     let date = NodeDate(seconds);
-    html! { td.time title=(utc(clocks.on_machine(date).0)) { (clocks.age(date)) } }
+    html! { td.time title=(utc(clocks.on_machine(date).0)) { (age(clocks.age(date))) } }
 }
 
 /// The same for the time in a block's header.
@@ -349,11 +352,16 @@ pub(super) fn block_time_cell(seconds: u32) -> Markup {
 pub(super) fn confirmation_time_cell(height: Height, seconds: u32) -> Markup {
     let clocks = clock::clocks();
     let arrived = clocks.date_of_block(height, BlockTime(seconds));
-    html! { td.time title=(utc(arrived.0)) { (clocks.time_since(arrived)) } }
+    html! { td.time title=(utc(arrived.0)) { (age(clocks.time_since(arrived))) } }
 }
 
-pub(super) fn block_age(seconds: u32) -> Age {
-    clock::clocks().block_age(BlockTime(seconds))
+pub(super) fn block_age(seconds: u32) -> Markup {
+    age(clock::clocks().block_age(BlockTime(seconds)))
+}
+
+/// The page's script goes on counting from these seconds.
+fn age(age: Age) -> Markup {
+    html! { span data-age=(age.seconds()) { (age) } }
 }
 
 pub(super) fn utc(seconds: u32) -> String {

@@ -1,10 +1,13 @@
 //! The explorer: every page as HTML and JSON, a payment followed through them, and requests that must be refused.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tally_node_core::testing::{self, allocations, key, lock_of, outputs_of, params, rich_key};
 use tally_primitives::address::Address;
+use tally_primitives::block::Block;
 use tally_primitives::encode;
-use tally_primitives::hash::Txid;
+use tally_primitives::hash::{Txid, sha256};
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
@@ -14,7 +17,10 @@ use super::http::exchange;
 
 mod coins;
 mod finding;
+mod forks;
+mod home;
 mod limits;
+mod making;
 mod queue;
 
 const FEE: u64 = 5000;
@@ -67,6 +73,16 @@ fn data(node: &TestNode, path: &str) -> Value {
     assert_eq!(answer.status, 200, "{path}: {}", answer.body);
     assert_eq!(answer.header("content-type"), Some("application/json"), "{path}");
     answer.json()
+}
+
+/// The text of a page, with one space in place of each run of tags.
+fn words(page: &str) -> String {
+    let texts = page.split('<').filter_map(|part| Some(part.split_once('>')?.1));
+    texts.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
+}
+
+fn submit(node: &TestNode, block: &Block) {
+    node.call("submitblock", &[json!(hex::encode(block.to_bytes()))]);
 }
 
 fn start(place: &Place) -> TestNode {
@@ -124,12 +140,15 @@ fn every_page_is_html_and_json() {
         "/peers".to_owned(),
         "/forks".to_owned(),
     ];
+    let script_hash = format!("sha256-{}", STANDARD.encode(sha256(get(&node, "/live.js").body.as_bytes())));
     for path in &paths {
         let page = html(&node, path);
         for part in ["<!DOCTYPE html>", "<h1>", "action=\"/search\"", "/style.css", "</html>"] {
             assert!(page.contains(part), "{path} has no {part}");
         }
-        assert!(!page.contains("<script") && !page.contains(" style="), "{path}");
+        let is_live = !path.starts_with("/block/") && path != "/peers";
+        assert_eq!(page.matches("<script").count(), usize::from(is_live), "{path}");
+        assert!(!page.contains(" style="), "{path}");
         let value = data(&node, path);
         let suffixed = match path.split_once('?') {
             Some((path, query)) => format!("{}.json?{query}", if path == "/" { "/index" } else { path }),
@@ -141,7 +160,7 @@ fn every_page_is_html_and_json() {
         assert_eq!(value.keys().collect::<Vec<_>>(), again.as_object().unwrap().keys().collect::<Vec<_>>());
         assert!(!value.is_empty());
         let policy = get(&node, path).header("content-security-policy").unwrap().to_owned();
-        assert!(policy.contains("default-src 'none'"), "{policy}");
+        assert!(policy.starts_with(&format!("default-src 'none'; script-src '{script_hash}';")), "{policy}");
     }
     for style in ["/style.css", "/explorer.css"] {
         assert_eq!(get(&node, style).header("content-type"), Some("text/css; charset=utf-8"));
@@ -152,7 +171,7 @@ fn every_page_is_html_and_json() {
     assert_eq!(tip["blocks"][0]["miner"], json!(somebody()));
     let block = data(&node, "/block/20");
     assert_eq!((&block["confirmations"], &block["body"]["transactions"][0]["position"]), (&json!(1), &json!(0)));
-    assert!(html(&node, "/block/20").contains("this proves the work"));
+    assert!(html(&node, "/block/20").contains("low enough: the block’s hash"));
 }
 
 #[test]

@@ -1,4 +1,7 @@
-//! `/block/{hash or height}`: a block's header, its proof of work, and its transactions.
+//! `/block/{hash or height}`: how a block is made, from its transactions to its hash.
+
+mod header;
+mod tree;
 
 use std::sync::Arc;
 
@@ -6,7 +9,7 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::BlockUndo;
-use tally_primitives::block::Block;
+use tally_primitives::block::{Block, Header};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
@@ -14,28 +17,48 @@ use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::chain::HeaderInfo;
+use tally_rpc::forks::Standing;
 
-use super::branch::Reason;
-use super::{App, Asked};
+use super::{App, Asked, branch};
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
 use crate::store::records::fee;
+use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, MAX_TILES, Memo, Page, Paging, Piece, Pieces, Result};
+use header::Attempt;
+use tree::{Span, Tree};
 
 const TRANSACTIONS: usize = 50;
+
+/// Maximum number of links to other blocks of the same height.
+const MAX_RIVALS: usize = 10;
 
 #[derive(Serialize)]
 pub(super) struct BlockPage {
     #[serde(flatten)]
     header: HeaderInfo,
     fate: ChainStatus,
+    /// The 80 bytes.
+    header_hex: String,
+    /// The header's hash with its nonce, and with the nonces before and after. The genesis block has none.
+    nonces: Option<[Attempt; 3]>,
+    /// The other blocks of this height, the active one first.
+    same_height: Vec<Rival>,
     #[serde(skip)]
-    reason: Option<Reason>,
+    raw: Header,
+    #[serde(skip)]
+    standing: Option<Standing>,
     /// Whether the block was deleted, or never stored.
     #[serde(skip)]
     is_pruned: bool,
     /// `None` if only the header is stored.
     body: Option<Body>,
+}
+
+#[derive(Serialize)]
+struct Rival {
+    hash: BlockHash,
+    active: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -73,6 +96,7 @@ struct Body {
     #[serde(flatten)]
     paging: Paging,
     transactions: Vec<Row>,
+    merkle_tree: Tree,
     #[serde(skip)]
     pieces: Pieces,
 }
@@ -123,15 +147,30 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
 /// The page as far as the chain knows it, without the store.
 fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
     let header = header_info(chain, hash)?;
-    let reason = Reason::of(chain, hash);
-
-    let fate = match reason {
-        Some(reason) if reason.is_stale() => ChainStatus::Stale,
-        Some(_) => ChainStatus::Pending,
-        None if header.confirmations >= 0 => ChainStatus::Active,
-        None => ChainStatus::Invalid,
+    let raw = *chain.header(hash)?;
+    let standing = branch::standing_of(chain, hash);
+    let fate = match standing {
+        None => ChainStatus::Active,
+        Some(Standing::LessWork | Standing::EqualWork) => ChainStatus::Stale,
+        Some(Standing::Downloading | Standing::NotConnected) => ChainStatus::Pending,
+        Some(Standing::Invalid) => ChainStatus::Invalid,
     };
-    Some(BlockPage { header, fate, reason, is_pruned: false, body: None })
+
+    let active = chain.block_at(header.height).map(|hash| Rival { hash, active: true });
+    let inactive = branch::inactive_at(chain, header.height).into_iter().map(|hash| Rival { hash, active: false });
+    let rivals = active.into_iter().chain(inactive).filter(|rival| rival.hash != *hash);
+
+    Some(BlockPage {
+        header_hex: hex::encode(raw.to_bytes()),
+        nonces: (header.height > Height::GENESIS).then(|| header::attempts(&raw, &header.target)),
+        same_height: rivals.take(MAX_RIVALS).collect(),
+        header,
+        fate,
+        raw,
+        standing,
+        is_pruned: false,
+        body: None,
+    })
 }
 
 impl Body {
@@ -177,31 +216,43 @@ impl Body {
             pieces: Pieces { first: payments().take(MAX_TILES).map(piece).collect(), rest },
             paging,
             transactions: paging.rows(&block.transactions).map(row).collect(),
+            merkle_tree: Tree::of(&block.wtxids()),
+        }
+    }
+
+    /// The fees are not new money. They are unknown in a block that was never connected.
+    fn describe_reward(&self) -> String {
+        let fees = self.fees.filter(|fees| *fees > Amount::ZERO);
+        match fees.zip(fees.and_then(|fees| self.claimed.checked_sub(fees))) {
+            Some((fees, new)) => format!("{} new + {} fees", new.short(), fees.short()),
+            None => format!("{} TALLY", self.claimed.short()),
         }
     }
 }
 
 impl Page for BlockPage {
     fn title(&self) -> String {
-        format!("Block {}", self.header.height)
+        let height = self.header.height;
+        match usize::try_from(self.header.n_tx).unwrap_or(0).checked_sub(1) {
+            _ if height == Height::GENESIS => "Block 0 is the genesis block".to_owned(),
+            None => format!("Block {height}"),
+            Some(0) => format!("Block {height} has no payments"),
+            Some(payments) => format!("Block {height} has {}", parts::count(payments, "payment")),
+        }
     }
 
     fn content(&self) -> Markup {
         html! {
-            (self.around())
-            (self.verdict())
-            @if let Some(body) = self.body.as_ref().filter(|body| !body.pieces.first.is_empty()) {
-                @let state = self.fate.coin_state();
-                (parts::drawing(&body.pieces, state, self.elsewhere_in()))
+            (self.introduction())
+            div.steps {
+                (self.tree_step())
+                h2 { "2. Its header " span { "has the root and the previous block’s hash: 80 bytes in hex; numbers and hashes run backwards" } }
+                (header::fields(&self.raw, self.header.height))
+                (self.work_step())
             }
-            (self.fields())
-            @match &self.body {
-                Some(body) => { (self.list(body)) }
-                None if self.is_pruned => {
-                    p.warn { "Only the header of this block is stored: the node is pruned, or began with a snapshot." }
-                }
-                None => { p.warn { "Only the header of this block has been downloaded." } }
-            }
+            h2 { "Details" }
+            (self.details())
+            @if let Some(body) = &self.body { (self.list(body)) }
         }
     }
 }
@@ -212,57 +263,121 @@ impl BlockPage {
         (self.fate != ChainStatus::Active).then_some(&self.header.hash)
     }
 
-    fn around(&self) -> Markup {
+    fn introduction(&self) -> Markup {
+        let header = &self.header;
+        let confirmations = usize::try_from(header.confirmations).unwrap_or(0);
+        let miner = self.body.as_ref().and_then(|body| body.mined_by.as_ref());
+
         html! {
-            nav.paging aria-label="Neighbouring blocks" {
-                @if let Some(previous) = &self.header.previousblockhash { a href={ "/block/" (previous) } rel="prev" { "Previous block" } }
-                @if let Some(next) = &self.header.nextblockhash { a href={ "/block/" (next) } rel="next" { "Next block" } }
+            p.lead {
+                @match self.standing {
+                    None => { span.good { "In the active chain" } ", with " (parts::count(confirmations, "confirmation")) "." }
+                    Some(Standing::Invalid) => { span.bad { "Invalid: " (branch::explanation(Standing::Invalid)) } }
+                    Some(standing) => { span.warn { "Not in the active chain: " (branch::explanation(standing)) } }
+                }
+                @if let Some(miner) = miner { " Mined by " bdi { (miner) } "." }
+                @if let Some(previous) = &header.previousblockhash { " " a.step href={ "/block/" (previous) } rel="prev" { "← Previous block" } }
+                @if let Some(next) = &header.nextblockhash { " " a.step href={ "/block/" (next) } rel="next" { "Next block →" } }
+            }
+            @if !self.same_height.is_empty() || self.standing.is_some() {
+                p.lead {
+                    @for (index, rival) in self.same_height.iter().enumerate() {
+                        @if index == 0 { "Also at height " (header.height) ": " } @else { ", " }
+                        (parts::block(&rival.hash))
+                        @if rival.active { " (active)" }
+                    }
+                    " " a.step href="/forks" { "See the forks" }
+                }
             }
         }
     }
 
-    fn verdict(&self) -> Markup {
+    fn tree_step(&self) -> Markup {
+        let Some(body) = &self.body else {
+            let reason = match self.is_pruned {
+                true => "Only the header of this block is stored: the node is pruned, or began with a snapshot.",
+                false => "Only the header of this block has been downloaded.",
+            };
+            return html! { h2 { "1. Its transactions " span { "are not on this node" } } p.warn { (reason) } };
+        };
+
+        let labels = Vec::from_iter(body.merkle_tree.spans().map(|span| self.label(body, &span)));
         html! {
-            @match self.fate {
-                ChainStatus::Active => {
-                    p { span.good { "In the active chain" } ", " (parts::count(usize::try_from(self.header.confirmations).unwrap_or(0), "confirmation")) "." }
+            h2 {
+                @if self.header.n_tx == 1 {
+                    "1. Its only transaction " span { "is hashed, and that hash is the Merkle root" }
+                } @else {
+                    "1. Its transactions "
+                    span {
+                        "are hashed with their signatures (wtxids), and then in pairs, until one hash is left"
+                        @if !body.merkle_tree.is_whole() { "; these are the last pairs" }
+                    }
                 }
-                ChainStatus::Pending | ChainStatus::Stale => {
-                    p.warn { "Not in the active chain: " (self.reason.map_or("", Reason::explanation)) " " a href="/forks" { "All branches" } }
-                }
-                ChainStatus::Invalid => {
-                    p.bad { "Invalid: this block or one of its ancestors breaks a rule, or was marked as invalid manually. " a href="/forks" { "All branches" } }
-                }
+            }
+            (body.merkle_tree.markup(&labels))
+        }
+    }
+
+    /// Says what is below a hash in the first row of the tree.
+    fn label(&self, body: &Body, span: &Span) -> Markup {
+        // The transactions of a whole tree fit one page of the list.
+        let Some(row) = body.transactions.get(span.first).filter(|_| body.merkle_tree.is_whole()) else {
+            let page = span.first / TRANSACTIONS + 1;
+            return html! {
+                a href={ "/block/" (self.header.hash) "?page=" (page) "#transactions" } { (parts::count(span.count, "transaction")) }
+                small { "from no. " (span.first) }
+            };
+        };
+
+        let path = parts::transaction_path(&row.txid, self.elsewhere_in());
+        html! {
+            @if row.position > 0 {
+                a href=(path) { (row.parties.as_deref().unwrap_or("a payment of")) " " (row.paid.short()) }
+                @if let Some(fee) = row.fee { small { "fee " (fee.short()) } }
+            } @else if self.header.height == Height::GENESIS {
+                a href=(path) { "the first coins" }
+                small { (body.claimed.short()) " TALLY" }
+            } @else {
+                a href=(path) { "reward" @if let Some(miner) = &body.mined_by { " for " bdi { (miner) } } }
+                small { (body.describe_reward()) }
             }
         }
     }
 
-    fn fields(&self) -> Markup {
+    fn work_step(&self) -> Markup {
+        html! {
+            @if let Some(attempts) = &self.nonces {
+                h2 { "3. Its proof of work " span { "is a nonce with which the header’s hash (SHA-256, twice) is not above the target" } }
+                (header::proof(attempts, &self.header.target))
+                p { "Change a payment, and the root, the header and its hash change too. The work must be done again, for this block and all after it." }
+            } @else {
+                h2 { "3. Its hash " span { "is that of the header (SHA-256, twice)" } }
+                div.panel.attempts { code { (self.header.hash) } }
+                p { "The genesis block needs no proof of work: it is valid by definition." }
+            }
+        }
+    }
+
+    fn details(&self) -> Markup {
         let header = &self.header;
         html! {
             div.panel {
                 dl {
                     dt { "Hash" } dd.hash { (header.hash) }
-                    dt { "Target" } dd {
-                        span.hash { (header.target) } br;
-                        @if header.height == Height::GENESIS { span.faint { "The genesis block needs no proof of work: it is valid by definition." } }
-                        @else if header.target.is_met_by(&header.hash) { span.good { "The hash is not above the target: this proves the work." } }
-                        @else { span.bad { "The hash is above the target." } }
-                    }
+                    dt { "Previous" } dd { @if let Some(previous) = &header.previousblockhash { (parts::whole_block(previous)) } @else { "none: this is the genesis block" } }
+                    dt { "Merkle root" } dd.hash { (header.merkleroot) }
                     dt { "Difficulty" } dd { (format!("{:.3}", header.difficulty)) ", bits " code { (header.bits) } }
                     dt { "Time" } dd { (parts::time(header.time)) }
                     dt { "Median time" } dd { (parts::utc(header.mediantime)) }
-                    dt { "Previous" } dd { @if let Some(previous) = &header.previousblockhash { (parts::whole_block(previous)) } @else { "none: this is the genesis block" } }
-                    dt { "Merkle root" } dd.hash { (header.merkleroot) }
                     dt { "Version" } dd { code { (header.version_hex) } }
-                    dt { "Nonce" } dd { code { (header.nonce) } }
                     dt { "Work up to here" } dd { (parts::scaled(header.chainwork.to_f64())) "hashes" }
-                    @if let Some(miner) = self.body.as_ref().and_then(|body| body.miner.as_ref()) {
-                        dt { "Mined by" } dd { (parts::miner(miner)) " " span.faint { "(the name in the block, not proven)" } }
-                    } @else if let Some(miner) = self.body.as_ref().and_then(|body| body.mined_by.as_ref()) {
-                        dt { "Mined by" } dd { (parts::miner(miner)) " " span.faint { "(the owner of the reward)" } }
-                    }
                     @if let Some(body) = &self.body {
+                        @if let Some(miner) = &body.mined_by {
+                            dt { "Mined by" } dd {
+                                (Palette::of([miner]).miner(miner)) " "
+                                span.faint { @if body.miner.is_some() { "(the name in the block, not proven)" } @else { "(the owner of the reward)" } }
+                            }
+                        }
                         dt { "Size" } dd { (parts::count(body.size, "byte")) }
                         dt { "Coinbase" } dd { (parts::amount(body.claimed)) @if let Some(fees) = body.fees { ", of which fees " (parts::amount(fees)) } }
                         @if !body.memo.is_empty() { dt { "Miner's memo" } dd { (body.memo.markup()) } }
@@ -271,6 +386,7 @@ impl BlockPage {
             }
         }
     }
+
     fn list(&self, body: &Body) -> Markup {
         let headings = html! {
             th.number { "No." } th { "Transaction" } th.number { "Inputs" } th.number { "Outputs" } th.number title="The outputs without the change, which may be a guess" { "Pays (TALLY)" }
@@ -290,7 +406,8 @@ impl BlockPage {
             }
         };
         html! {
-            h2 { (parts::count(usize::try_from(self.header.n_tx).unwrap_or(0), "transaction")) }
+            h2 #transactions { (parts::count(usize::try_from(self.header.n_tx).unwrap_or(0), "transaction")) }
+            @if !body.pieces.first.is_empty() { (parts::drawing(&body.pieces, self.fate.coin_state(), self.elsewhere_in())) }
             (parts::table(&headings, &rows))
             (body.paging.links(&format!("/block/{}?", self.header.hash)))
         }

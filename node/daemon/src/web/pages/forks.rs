@@ -1,18 +1,25 @@
-//! `/forks`: all branches that the node knows.
+//! `/forks`: both sides of the newest forks, what has become of the dropped payments, and a list of older branches.
 
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
+use tally_node_core::chain::index::EntryId;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_rpc::chain::{ChainTip, ChainTipStatus};
+use tally_rpc::chain::ChainTip;
+use tally_rpc::forks::{BranchPayment, Caption, Fate, Fork, Forks, Standing, Verdict};
+use tokio::sync::Mutex;
 
 use super::App;
-use super::branch::Reason;
+use crate::rpc::Context;
+use crate::rpc::methods::forks::{self, highest_ends, standing};
+use crate::web::chain::{self, Cell, Row};
+use crate::web::colours::Palette;
 use crate::web::parts::{self, Page, Result};
 
-/// Maximum number of branches in the list. The highest are shown.
+/// Maximum number of branches in the list, with the active one. The highest are shown.
 const MAX_BRANCHES: usize = 100;
 
 /// Maximum number of blocks in the list of a branch. The highest are shown.
@@ -21,7 +28,9 @@ const MAX_BLOCKS: usize = 20;
 #[derive(Serialize)]
 pub(super) struct ForksPage {
     known: usize,
+    /// The active one first.
     branches: Vec<Branch>,
+    forks: Forks,
 }
 
 #[derive(Serialize)]
@@ -30,7 +39,7 @@ struct Branch {
     tip: ChainTip,
     chainwork: Work,
     #[serde(skip)]
-    reason: Option<Reason>,
+    standing: Standing,
     /// The last block that the branch has in common with the active chain.
     fork: Option<ForkPoint>,
     /// The highest blocks of the branch, highest first.
@@ -43,80 +52,164 @@ struct ForkPoint {
     hash: BlockHash,
 }
 
-pub(super) async fn read(app: &App) -> Result<ForksPage> {
-    let page = app.context.ask(|chain| {
-        let mut tips = chain.tips();
-        let known = tips.len();
-        // The active branch stays first.
-        if let Some(others) = tips.get_mut(1..) {
-            others.sort_by_key(|tip| std::cmp::Reverse((tip.height, tip.hash)));
+/// The newest forks. All readers of one version of the pages share them, because finding them reads blocks.
+#[derive(Default)]
+pub(super) struct KnownForks(Mutex<Option<Versioned>>);
+
+struct Versioned {
+    version: String,
+    forks: Forks,
+}
+
+impl KnownForks {
+    pub(super) async fn get(&self, context: &Context, version: &str) -> Result<Forks> {
+        let mut known = self.0.lock().await;
+        if let Some(known) = known.as_ref().filter(|known| known.version == version) {
+            return Ok(known.forks.clone());
         }
-        let branches = tips.into_iter().take(MAX_BRANCHES).filter_map(|tip| branch(chain, tip)).collect();
-        ForksPage { known, branches }
+
+        let forks = forks::read(context).await?;
+        *known = Some(Versioned { version: version.to_owned(), forks: forks.clone() });
+        Ok(forks)
+    }
+}
+
+pub(super) async fn read(app: &App, version: &str) -> Result<ForksPage> {
+    let mut forks = app.forks.get(&app.context, version).await?;
+    forks.learn_names(&app.owners().await?);
+
+    let page = app.context.ask(|chain| {
+        let tip = chain.index().find(&chain.tip().hash);
+        let leaves = chain.index().leaves();
+        let known = 1 + leaves.iter().filter(|leaf| Some(**leaf) != tip).count();
+
+        let ends = tip.into_iter().chain(highest_ends(chain, MAX_BRANCHES - 1));
+        ForksPage { known, branches: ends.map(|end| branch(chain, end)).collect(), forks }
     });
     Ok(page.await?)
 }
 
-fn branch(chain: &Chain, tip: ChainTip) -> Option<Branch> {
+fn branch(chain: &Chain, end: EntryId) -> Branch {
     let index = chain.index();
-    let id = index.find(&tip.hash)?;
+    let tip = chain.describe_tip(end);
     let own = usize::try_from(tip.branchlen).unwrap_or(usize::MAX);
-    let blocks = index.ancestry(id).take(own.min(MAX_BLOCKS)).map(|id| index.get(id).hash).collect();
+    let blocks = index.ancestry(end).take(own.min(MAX_BLOCKS)).map(|id| index.get(id).hash).collect();
+
     let fork = tip.height.checked_sub_blocks(tip.branchlen).filter(|_| own > 0);
     let fork = fork.and_then(|height| Some(ForkPoint { height, hash: chain.block_at(height)? }));
-    Some(Branch { chainwork: index.get(id).work, reason: Reason::of(chain, &tip.hash), tip, fork, blocks })
+    Branch { chainwork: index.get(end).work, standing: standing(chain, index.get(end)), tip, fork, blocks }
 }
 
-/// The state of a branch in one word, and what the node has done with it. `tip.status` alone is not enough, because it
-/// is only about the last block.
-fn status(branch: &Branch) -> (&'static str, &'static str) {
-    let is_stale = branch.reason.is_some_and(Reason::is_stale);
+/// The miners whose blocks the drawing of a fork has.
+pub(super) fn miners(fork: &Fork) -> impl Iterator<Item = &MinerName> {
+    let blocks = fork.active.blocks.iter().chain(&fork.other.blocks).chain([&fork.root]);
+    blocks.filter_map(|block| block.mined_by.as_ref())
+}
 
-    match branch.tip.status {
-        ChainTipStatus::Active => ("active", "The chain that this node follows."),
-        ChainTipStatus::Invalid => ("invalid", "One of its blocks breaks a rule, or was marked as invalid manually."),
-        ChainTipStatus::HeadersOnly => ("headers only", "Not all of its blocks have been downloaded."),
-        _ if !is_stale => ("pending", "All its blocks are stored."),
-        ChainTipStatus::ValidFork => ("stale", "It was the active chain."),
-        ChainTipStatus::ValidHeaders if branch.tip.connectedlen > 0 => {
-            ("stale", "Its lower blocks were in the active chain.")
-        }
-        ChainTipStatus::ValidHeaders => ("never active", "All its blocks are stored."),
+/// The id of a fork's section.
+pub(super) fn anchor(fork: &Fork) -> String {
+    fork.other.blocks.last().map(|end| format!("fork-{}", end.hash)).unwrap_or_default()
+}
+
+/// What has become of a payment, with a link to the block or the transaction that shows it.
+pub(super) fn verdict(fork: &Fork, fate: &Fate) -> Markup {
+    let Verdict { state, reason } = fork.verdict_on(fate);
+    let evidence = match fate {
+        Fate::Confirmed { block, .. } => Some(format!("/block/{block}")),
+        Fate::Waiting => Some("/mempool".to_owned()),
+        Fate::Conflict { winner, .. } => Some(parts::transaction_path(&winner.txid, None)),
+        Fate::NoCoin | Fate::Absent => None,
+    };
+
+    html! {
+        span.bad[fork.has_undone(fate)].good[matches!(fate, Fate::Confirmed { .. })] { (state) } ": "
+        @if let Some(path) = evidence { a href=(path) { (reason) } } @else { (reason) }
     }
+}
+
+/// The page of a payment: in its own block, unless the active chain or the mempool has it.
+pub(super) fn path_of(listed: &BranchPayment) -> String {
+    let is_elsewhere = matches!(listed.fate, Fate::Confirmed { .. } | Fate::Waiting);
+    parts::transaction_path(&listed.payment.txid, (!is_elsewhere).then_some(&listed.block))
 }
 
 impl Page for ForksPage {
     const HERE: &'static str = "/forks";
 
     fn title(&self) -> String {
-        if self.known == 1 { "One branch".to_owned() } else { format!("{} branches", self.known) }
+        self.forks.headline()
     }
 
     fn content(&self) -> Markup {
+        let palette = Palette::of(self.forks.newest.iter().flat_map(miners));
+        let older = self.branches.get(1 + self.forks.newest.len()..).unwrap_or_default();
+
         html! {
-            @if self.branches.len() < self.known { p { "The " (self.branches.len()) " highest are listed." } }
-            @for branch in &self.branches {
-                @let (word, meaning) = status(branch);
-                section.panel.branch {
-                    h2 { "Height " (branch.tip.height) ", " (word) }
-                    p.faint { (meaning) @if let Some(reason) = branch.reason { " It is not active: " (reason.explanation()) } }
-                    dl {
-                        dt { "Tip" } dd { (parts::whole_block(&branch.tip.hash)) }
-                        @if let Some(fork) = &branch.fork {
-                            dt { "Forks at" } dd { "block " (parts::block_at(fork.height)) }
-                            dt { "Own blocks" } dd {
-                                (branch.tip.branchlen) ": "
-                                @for (index, hash) in branch.blocks.iter().enumerate() { @if index > 0 { ", " } (parts::block(hash)) }
-                                @if branch.blocks.len() < usize::try_from(branch.tip.branchlen).unwrap_or(usize::MAX) { " …" }
-                            }
-                            @if branch.tip.connectedlen > 0 {
-                                dt { "Once active" } dd { (branch.tip.connectedlen) " of " (branch.tip.branchlen) ", from the fork up" }
-                            }
-                        }
-                        dt { "Work" } dd { (parts::scaled(branch.chainwork.to_f64())) "hashes" }
+            p.faint.lead {
+                "A node follows the branch with the most work. Only the payments in that branch count."
+                @if self.forks.newest.is_empty() { " Other nodes may have seen branches that never reached this one." }
+                @else { " A " span.gold { "●" } " is a payment." }
+            }
+            @for fork in &self.forks.newest { (section(fork, &palette)) }
+            @if !older.is_empty() {
+                h2 { "Older branches" }
+                @if self.branches.len() < self.known { p { "Only the " (self.branches.len()) " highest branches are listed." } }
+                (list(older))
+            }
+        }
+    }
+}
+
+fn section(fork: &Fork, palette: &Palette<'_>) -> Markup {
+    let first = fork.root.height.next();
+    let active = [vec![Cell::Block(&fork.root)], chain::cells(first, &fork.active.blocks)].concat();
+    let rows = [
+        Row { first_column: 0, cells: active, standing: None },
+        Row { first_column: 1, cells: chain::cells(first, &fork.other.blocks), standing: Some(fork.standing) },
+    ];
+
+    html! {
+        section.panel.fork id=(anchor(fork)) {
+            h2 { (fork.headline()) }
+            div.sides {
+                (caption("active", &fork.active_caption()))
+                (chain::draw(&rows, palette, "The active chain, and the other branch below it"))
+                (caption("other", &fork.other_caption()))
+            }
+            p { (fork.reason()) }
+            @for listed in &fork.payments {
+                p.payment {
+                    a.undone[fork.has_undone(&listed.fate)] href=(path_of(listed)) { (listed.payment) }
+                    ", in block " (listed.height) " of the other branch, is " (verdict(fork, &listed.fate)) "."
+                }
+            }
+            p.faint { (fork.remarks().join(" ")) }
+        }
+    }
+}
+
+fn caption(side: &str, caption: &Caption) -> Markup {
+    html! { p class=(side) { b { (caption.work) } span { (caption.state) } } }
+}
+
+fn list(branches: &[Branch]) -> Markup {
+    let headings = html! { th { "Last block" } th.number { "After block" } th.number { "Blocks" } th { "State" } };
+    let rows = html! {
+        @for branch in branches {
+            tr {
+                td { (parts::block(&branch.tip.hash)) }
+                td.number { @if let Some(fork) = &branch.fork { (parts::block_at(fork.height)) } }
+                td.number { (branch.tip.branchlen) }
+                td {
+                    @match branch.standing {
+                        Standing::LessWork => "less work",
+                        Standing::EqualWork => "equal work",
+                        Standing::Downloading | Standing::NotConnected => "pending",
+                        Standing::Invalid => "invalid",
                     }
                 }
             }
         }
-    }
+    };
+    parts::table(&headings, &rows)
 }

@@ -1,32 +1,41 @@
-//! `/`: the node's state, and the last blocks.
+//! `/`: the last blocks with their forks, the latest payments, and the node's state.
+
+mod payments;
+mod strip;
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_node_core::chain::Chain;
 use tally_primitives::address::Address;
-use tally_primitives::block::Block;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::human::{HashRate, duration};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::owners::Owners;
-use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_rpc::chain::{DeploymentInfo, SignalStatistics};
+use tally_rpc::forks::{BlockLabel, Fork};
 
-use super::{App, Asked};
+use super::{App, Asked, forks};
 use crate::driver::Core;
-use crate::rpc::methods::chain::{body, difficulty};
+use crate::rpc::Context;
+use crate::rpc::methods::chain::difficulty;
 use crate::rpc::methods::mining::{HASH_RATE_BLOCKS, hash_rate};
 use crate::rpc::methods::network::count_peers;
+use crate::rpc::methods::summaries::{BlockId, summary};
+use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, Page, Result};
+use payments::LOOK_BACK;
+pub(super) use payments::RecentPayments;
 
-const BLOCKS: u32 = 15;
+/// Number of blocks in the table.
+const BLOCKS: usize = 15;
 
 #[derive(Serialize)]
-pub(super) struct TipPage {
+pub(super) struct HomePage {
     network: String,
     #[serde(flatten)]
     state: NodeState,
@@ -40,6 +49,9 @@ pub(super) struct TipPage {
     /// Newest first.
     blocks: Vec<BlockRow>,
     newest: bool,
+    /// The newest forks among the last blocks. Pages of older blocks have neither these nor payments.
+    forks: Vec<Fork>,
+    payments: Vec<payments::Row>,
 }
 
 #[derive(Serialize)]
@@ -70,6 +82,8 @@ struct BlockRow {
     hash: BlockHash,
     time: u32,
     transactions: usize,
+    /// The transactions without the coinbase.
+    payments: usize,
     size: usize,
     /// The address to which the coinbase pays most.
     miner: Option<Address>,
@@ -77,48 +91,72 @@ struct BlockRow {
     miner_name: Option<MinerName>,
     /// That name, or else the owner of the address.
     mined_by: Option<MinerName>,
+    #[serde(skip)]
+    label: BlockLabel,
 }
 
-pub(super) async fn read(app: &App, asked: &Asked) -> Result<TipPage> {
+/// What only the node's thread knows, at one moment.
+struct Snapshot {
+    state: NodeState,
+    mempool: MempoolState,
+    deployments: BTreeMap<String, DeploymentInfo>,
+    /// Newest first.
+    chain: Vec<BlockId>,
+}
+
+pub(super) async fn read(app: &App, asked: &Asked, version: &str) -> Result<HomePage> {
     let before =
         asked.before.as_deref().map(|text| parts::height(text).ok_or_else(|| Failure::bad("before must be a height.")));
     let before = before.transpose()?;
-    let context = &app.context;
-    let (state, mempool, deployments, hashes) = context
-        .node
-        .call(move |core, now| {
-            let pool = core.node.mempool();
-            let mempool = MempoolState {
-                transactions: pool.len(),
-                bytes: pool.bytes(),
-                fees: pool.total_fees(),
-                min_fee_rate: pool.min_fee_rate(now),
-            };
-            let chain = core.node.chain();
-            (state(core, now), mempool, chain.describe_deployments(), last_blocks(core, before))
-        })
-        .await?;
 
-    let owners = app.owners().await?;
-    let mut blocks = Vec::with_capacity(hashes.len());
-    for (height, hash) in hashes {
-        // A block that has just left the chain is still stored.
-        if let Some(block) = body(context, hash).await? {
-            blocks.push(BlockRow::of(&block, height, hash, &context.params, &owners));
-        }
-    }
+    let context = &app.context;
+    let snapshot = context.node.call(move |core, now| Snapshot::take(core, now, before)).await?;
     let coins = context.read(|store| store.stats()).await?;
-    Ok(TipPage {
+    let owners = app.owners().await?;
+
+    let mut page = HomePage {
         network: context.params.name.clone(),
-        state,
-        mempool,
+        state: snapshot.state,
+        mempool: snapshot.mempool,
         coins: coins.count,
         coin_value: coins.total,
         uptime_seconds: context.started.elapsed().as_secs(),
-        deployments,
-        blocks,
+        deployments: snapshot.deployments,
+        blocks: read_rows(context, &snapshot.chain, &owners).await?,
         newest: before.is_none(),
-    })
+        forks: Vec::new(),
+        payments: Vec::new(),
+    };
+
+    if page.newest {
+        let mut known = app.forks.get(context, version).await?;
+        known.newest.retain(|fork| fork.blocks_since < LOOK_BACK);
+        known.learn_names(&owners);
+
+        page.forks = known.newest;
+        page.payments = payments::latest(app, &snapshot.chain, &page.forks, &owners).await?;
+    }
+    Ok(page)
+}
+
+impl Snapshot {
+    fn take(core: &Core, now: Timestamp, before: Option<Height>) -> Snapshot {
+        let chain = core.node.chain();
+        let pool = core.node.mempool();
+        let mempool = MempoolState {
+            transactions: pool.len(),
+            bytes: pool.bytes(),
+            fees: pool.total_fees(),
+            min_fee_rate: pool.min_fee_rate(now),
+        };
+
+        Snapshot {
+            state: state(core, now),
+            mempool,
+            deployments: chain.describe_deployments(),
+            chain: last_blocks(chain, before),
+        }
+    }
 }
 
 fn state(core: &Core, now: Timestamp) -> NodeState {
@@ -139,42 +177,104 @@ fn state(core: &Core, now: Timestamp) -> NodeState {
     }
 }
 
-fn last_blocks(core: &Core, before: Option<Height>) -> Vec<(Height, BlockHash)> {
-    let chain = core.node.chain();
+fn last_blocks(chain: &Chain, before: Option<Height>) -> Vec<BlockId> {
     let end = chain.tip().height.next();
     let end = before.map_or(end, |before| before.min(end)).get();
-    let heights = (end.saturating_sub(BLOCKS)..end).rev().map(Height::new);
-    heights.filter_map(|height| Some((height, chain.block_at(height)?))).collect()
+
+    let heights = (end.saturating_sub(LOOK_BACK)..end).rev().map(Height::new);
+    heights.filter_map(|height| Some(BlockId { height, hash: chain.block_at(height)? })).collect()
 }
 
-impl BlockRow {
-    fn of(block: &Block, height: Height, hash: BlockHash, params: &Params, owners: &Owners) -> Self {
-        let outputs = block.transactions.first().map(|coinbase| coinbase.outputs.as_slice()).unwrap_or_default();
-        // The outputs of the genesis block are the network's initial allocations. Nobody mined them.
-        let paid = outputs.iter().filter(|_| height > Height::GENESIS).max_by_key(|output| output.value);
-        Self {
-            height,
-            hash,
-            time: block.header.time,
-            transactions: block.transactions.len(),
-            size: block.encoded_size(),
-            miner: paid.map(|output| Address::new(params.address_prefix.clone(), output.lock)),
-            miner_name: block.transactions.first().and_then(MinerName::of_coinbase),
-            mined_by: block.transactions.first().and_then(|coinbase| owners.miner(coinbase, height)),
+/// Leaves out the blocks that the node has pruned.
+async fn read_rows(context: &Context, chain: &[BlockId], owners: &Owners) -> Result<Vec<BlockRow>> {
+    let mut rows = Vec::new();
+    for &id in chain.iter().take(BLOCKS) {
+        let Some(summary) = summary(context, id).await? else { continue };
+        let mut label = id.label(Some(&summary));
+        label.learn_name(owners);
+
+        rows.push(BlockRow {
+            height: id.height,
+            hash: id.hash,
+            time: summary.time,
+            transactions: summary.payments + 1,
+            payments: summary.payments,
+            size: summary.size,
+            miner: summary.reward_lock.map(|lock| Address::new(context.params.address_prefix.clone(), lock)),
+            miner_name: summary.miner_name,
+            mined_by: label.mined_by.clone(),
+            label,
+        });
+    }
+    Ok(rows)
+}
+
+impl Page for HomePage {
+    const HERE: &'static str = "/";
+
+    fn title(&self) -> String {
+        if self.newest { format!("The chain is at block {}", self.state.height) } else { "Older blocks".to_owned() }
+    }
+
+    fn content(&self) -> Markup {
+        let miners = self.blocks.iter().filter_map(|block| block.mined_by.as_ref());
+        let palette = Palette::of(miners.chain(self.forks.iter().flat_map(forks::miners)));
+        if !self.newest {
+            return self.table(&palette);
+        }
+
+        let drawn = Vec::from_iter(self.blocks.iter().take(strip::BLOCKS).rev().map(|block| block.label.clone()));
+        html! {
+            (self.introduction())
+            (strip::markup(&drawn, &self.forks, self.mempool.transactions, &palette))
+            (payments::markup(&self.payments, self.mempool.transactions))
+            (self.about_node())
+            (self.table(&palette))
+            @if !self.deployments.is_empty() {
+                h2 { "New rules" }
+                dl { @for (name, deployment) in &self.deployments { dt { (name) } dd { (progress(deployment)) } } }
+            }
         }
     }
 }
 
-impl Page for TipPage {
-    const HERE: &'static str = "/";
+impl HomePage {
+    fn introduction(&self) -> Markup {
+        let state = &self.state;
 
-    fn title(&self) -> String {
-        if self.newest { format!("Height {}", self.state.height) } else { "Older blocks".to_owned() }
+        html! {
+            p.faint.lead {
+                @if state.height > Height::GENESIS { "Last block: " (parts::block_age(state.time)) ". " }
+                "A " span.gold { "●" } " is a payment."
+            }
+            @if !state.in_step {
+                p.warn { "This node is synchronising: block " (state.height) " of " (state.headers) "." }
+                progress max=(state.headers) value=(state.height) aria-label="Synchronisation" {}
+            }
+        }
     }
 
-    fn content(&self) -> Markup {
+    fn about_node(&self) -> Markup {
+        let state = &self.state;
+        let peers = state.peers_in + state.peers_out;
+
+        html! {
+            h2 { "This node" }
+            p {
+                "It started " span data-age=(self.uptime_seconds) { (duration(self.uptime_seconds)) " ago" }
+                ", and has " a href="/peers" { (parts::count(peers, "peer")) } ". "
+                @if state.in_step && peers > 0 { "It is in sync. " }
+                "The last blocks suggest a hash rate of " (HashRate::new(state.network_hashes_per_second)) ". "
+                "The difficulty is " (format!("{:.3}", state.difficulty))
+                ", and the chain has " (parts::scaled(state.chainwork.to_f64())) "hashes of work. "
+                "It has " (parts::count(usize::try_from(self.coins).unwrap_or(usize::MAX), "unspent coin")) " with " (self.coin_value.short()) " TALLY."
+            }
+        }
+    }
+
+    fn table(&self, palette: &Palette<'_>) -> Markup {
         let headings = html! {
-            th.number { "Height" } th { "Block" } th { "Time" } th.number { "Transactions" } th.number { "Bytes" } th { "Mined by" }
+            th.number { "Height" } th { "Block" } th { "Time" } th.number { "Payments" } th.number { "Bytes" } th { "Mined by" }
         };
         let rows = html! {
             @for block in &self.blocks {
@@ -182,71 +282,24 @@ impl Page for TipPage {
                     td.number { (parts::block_at(block.height)) }
                     td { (parts::block(&block.hash)) }
                     (parts::block_time_cell(block.time))
-                    td.number { (parts::grouped(block.transactions as u64)) }
+                    td.number { (parts::grouped(block.payments as u64)) }
                     td.number { (parts::grouped(block.size as u64)) }
                     td {
-                        @if let Some(name) = &block.mined_by { (parts::miner(name)) }
+                        @if let Some(name) = &block.mined_by { (palette.miner(name)) }
                         @else if let Some(miner) = &block.miner { (parts::address(miner)) }
                         @else { span.faint { "nobody" } }
                     }
                 }
             }
         };
+
         html! {
-            @if self.newest { (drawing(&self.blocks, self.mempool.transactions)) (self.figures()) }
             h2 { "Blocks" }
             (parts::table(&headings, &rows))
             nav.paging aria-label="Pages of the list" {
                 @if !self.newest { a href="/" { "Newest" } }
                 @if let Some(last) = self.blocks.last().filter(|block| block.height > Height::GENESIS) {
                     a href={ "/?before=" (last.height) } { "Older" }
-                }
-            }
-        }
-    }
-}
-
-impl TipPage {
-    fn figures(&self) -> Markup {
-        let state = &self.state;
-        html! {
-            @if !state.in_step {
-                p.warn { "This node is synchronising: block " (state.height) " of " (state.headers) "." }
-                progress max=(state.headers) value=(state.height) aria-label="Synchronisation" {}
-            }
-            div.cards {
-                section.panel {
-                    h2 { "Chain" }
-                    dl {
-                        dt { "Tip" } dd { (parts::whole_block(&state.hash)) }
-                        dt { "Time" } dd { (parts::time(state.time)) }
-                        dt { "Difficulty" } dd { (format!("{:.3}", state.difficulty)) }
-                        dt { "Hash rate" } dd { (HashRate::new(state.network_hashes_per_second)) ", estimated from the last blocks" }
-                        dt { "Work" } dd { (parts::scaled(state.chainwork.to_f64())) "hashes" }
-                    }
-                }
-                section.panel {
-                    h2 { a href="/mempool" { "Mempool" } }
-                    dl {
-                        dt { "Size" } dd { (parts::count(self.mempool.transactions, "transaction")) ", " (parts::count(self.mempool.bytes, "byte")) }
-                        dt { "Fees" } dd { (parts::amount(self.mempool.fees)) }
-                        dt { "Minimum rate" } dd { (parts::rate(self.mempool.min_fee_rate)) " notch/byte" }
-                    }
-                }
-                section.panel {
-                    h2 { a href="/peers" { "Node" } }
-                    dl {
-                        dt { "Synchronised" } dd { @if state.in_step { span.good { "yes" } } @else { span.warn { "no" } } }
-                        dt { "Peers" } dd { (state.peers_in) " inbound, " (state.peers_out) " outbound" }
-                        dt { "Coins" } dd { (parts::grouped(self.coins)) ", " (parts::amount(self.coin_value)) }
-                        dt { "Uptime" } dd { (duration(self.uptime_seconds)) }
-                    }
-                }
-                @if !self.deployments.is_empty() {
-                    section.panel {
-                        h2 { "New rules" }
-                        dl { @for (name, deployment) in &self.deployments { dt { (name) } dd { (progress(deployment)) } } }
-                    }
                 }
             }
         }
@@ -267,29 +320,6 @@ fn progress(deployment: &DeploymentInfo) -> Markup {
             DeploymentState::LockedIn => { "Decided: they apply from block " (deployment.height.unwrap_or_default()) "." }
             DeploymentState::Active => { span.good { "Active" } " since block " (deployment.since) "." }
             DeploymentState::Failed => { "Too few miners signalled, so the old rules stay." }
-        }
-    }
-}
-
-/// Draws the last blocks as a chain, with the newest on the right, followed by the mempool as the next block. A thin band
-/// has the miner's colour, as in the control room of a local testnet. Gold means payments.
-fn drawing(blocks: &[BlockRow], waiting: usize) -> Markup {
-    html! {
-        // From right to left, so that a narrow page shows the newest ones.
-        ol.strip reversed aria-label="The last blocks, newest first" {
-            li { a.cube.next href="/mempool" { strong { "next" } span.band {} span { (parts::count(waiting, "payment")) } span { "waiting" } } }
-            @for block in blocks {
-                @let miner = block.mined_by.as_ref();
-                @let paying = block.transactions.saturating_sub(1);
-                li {
-                    a.cube href={ "/block/" (block.height) } title=[miner.map(|miner| format!("mined by {miner}"))] {
-                        strong { (block.height) }
-                        span class={ "band " (parts::miner_class(miner)) } {}
-                        span { @if let Some(miner) = miner { bdi { (miner) } } @else { "no name" } }
-                        span { @if paying > 0 { i.dot.gold {} (parts::count(paying, "payment")) } @else { (parts::block_age(block.time)) } }
-                    }
-                }
-            }
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `/mempool`: the unconfirmed transactions, in the order of the node's queue.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -281,9 +282,24 @@ impl Pool {
         *last = Some(Arc::clone(&picture));
         Ok(picture)
     }
+
+    /// The stamp of the picture that a page would get.
+    pub(super) async fn next_stamp(&self) -> WorkStamp {
+        let last = self.last.lock().await;
+        let stamp = *self.node.work().borrow();
+        last.as_ref().filter(|picture| picture.is_recent(stamp)).map_or(stamp, |picture| picture.stamp)
+    }
 }
 
 impl Picture {
+    /// The transactions that came last, newest first, each with its block in the queue.
+    pub(super) fn newest(&self, limit: usize) -> Vec<(&Entry, usize)> {
+        let mut all = Vec::from_iter(self.waiting.iter().zip(self.ranks.iter().map(|rank| rank.queued_block)));
+        all.sort_unstable_by_key(|(entry, _)| Reverse(entry.sequence));
+        all.truncate(limit);
+        all
+    }
+
     fn is_recent(&self, stamp: WorkStamp) -> bool {
         self.stamp == stamp || (self.tip == stamp.tip && self.taken.elapsed() < self.cost * REUSE_FACTOR)
     }

@@ -17,6 +17,7 @@ mod search;
 mod spender;
 mod story;
 mod transaction;
+mod version;
 mod witness;
 
 use std::path::{Path, PathBuf};
@@ -26,7 +27,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use serde::Deserialize;
 use tally_primitives::names::{self, Names};
@@ -35,9 +36,11 @@ use tally_process::files;
 use tally_process::testnet::address_list;
 use tokio::sync::Semaphore;
 
-use super::parts::{Failure, Format, FoundDamage, Result, refuse, respond};
+use super::parts::{Failure, Format, FoundDamage, Reply, Result};
 use crate::machine::task::blocking;
 use crate::rpc::Context;
+use forks::KnownForks;
+use home::RecentPayments;
 use mempool::Pool;
 
 /// Maximum number of pages that are made at the same time. There are more threads that read the disk, so RPC always
@@ -47,6 +50,8 @@ const PAGES_AT_A_TIME: usize = 4;
 struct App {
     context: Arc<Context>,
     pool: Pool,
+    forks: KnownForks,
+    payments: RecentPayments,
     turns: Semaphore,
     /// The file of `--web-names`.
     names: Option<PathBuf>,
@@ -84,8 +89,15 @@ fn read_names(path: &Path) -> Result<Names, String> {
 }
 
 pub(super) fn explorer(context: Arc<Context>, names: Option<PathBuf>) -> MethodRouter {
-    let pool = Pool::new(context.node.clone());
-    let app = App { context, pool, turns: Semaphore::new(PAGES_AT_A_TIME), names, has_names: AtomicBool::new(true) };
+    let app = App {
+        pool: Pool::new(context.node.clone()),
+        forks: KnownForks::default(),
+        payments: RecentPayments::default(),
+        turns: Semaphore::new(PAGES_AT_A_TIME),
+        context,
+        names,
+        has_names: AtomicBool::new(true),
+    };
     get(explore).fallback(refuse_method).with_state(Arc::new(app))
 }
 
@@ -104,6 +116,8 @@ pub(super) struct Asked {
     pub(super) block: Option<String>,
     /// The output of a transaction that the reader follows.
     pub(super) coin: Option<usize>,
+    /// The version of the page that the browser has.
+    since: Option<String>,
 }
 
 async fn explore(
@@ -117,26 +131,32 @@ async fn explore(
         Some(path) => (path, Format::Json),
         None => (path, Format::wanted(&headers)),
     };
-    let network = app.context.params.name.as_str();
+    let reply = Reply { network: &app.context.params.name, format, version: None };
     let Ok(Query(asked)) = asked else {
-        return refuse(network, format, Failure::bad("The parameters after the ? are invalid."));
+        return reply.refuse(Failure::bad("The parameters after the ? are invalid."));
     };
+
+    let version = match version::read(&app).await {
+        Ok(version) if asked.since.as_ref() == Some(&version) => return StatusCode::NO_CONTENT.into_response(),
+        Ok(version) => version,
+        Err(failure) => return reply.refuse(failure),
+    };
+    let live = Reply { version: Some(&version), ..reply };
+
     // This cannot fail, because the semaphore is never closed.
     let _turn = app.turns.acquire().await;
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let response = match parts.as_slice() {
-        ["" | "index"] => respond(network, format, home::read(&app, &asked).await),
-        ["block", id] => respond(network, format, block::read(&app, id, &asked).await),
-        ["tx", txid] => respond(network, format, transaction::read(&app, txid, &asked).await),
-        ["spender", txid, index] => {
-            respond(network, format, spender::read(&app.context, txid, index, asked.after.as_deref()).await)
-        }
-        ["address", address] => respond(network, format, address::read(&app, address, &asked).await),
-        ["mempool"] => respond(network, format, mempool::read(&app).await),
-        ["peers"] => respond(network, format, peers::read(&app).await),
-        ["forks"] => respond(network, format, forks::read(&app).await),
-        ["search"] => respond(network, format, search::read(&app, &asked.q).await),
-        _ => refuse(network, format, Failure::unknown(format!("There is no page {path}."))),
+        ["" | "index"] => live.with(home::read(&app, &asked, &version).await),
+        ["block", id] => reply.with(block::read(&app, id, &asked).await),
+        ["tx", txid] => live.with(transaction::read(&app, txid, &asked).await),
+        ["spender", txid, index] => reply.with(spender::read(&app.context, txid, index, asked.after.as_deref()).await),
+        ["address", address] => live.with(address::read(&app, address, &asked).await),
+        ["mempool"] => live.with(mempool::read(&app).await),
+        ["peers"] => reply.with(peers::read(&app).await),
+        ["forks"] => live.with(forks::read(&app, &version).await),
+        ["search"] => reply.with(search::read(&app, &asked.q).await),
+        _ => reply.refuse(Failure::unknown(format!("There is no page {path}."))),
     };
     if let Some(FoundDamage(what)) = response.extensions().get() {
         app.context.store.suspect(what);
@@ -146,5 +166,5 @@ async fn explore(
 
 async fn refuse_method(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
     let failure = Failure::new(StatusCode::METHOD_NOT_ALLOWED, "The explorer only accepts GET requests.");
-    refuse(&app.context.params.name, Format::wanted(&headers), failure)
+    Reply { network: &app.context.params.name, format: Format::wanted(&headers), version: None }.refuse(failure)
 }

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use super::{Memo, Paging, Tile, grouped, height, miner_class, scaled, tiles, utc};
+use super::{Memo, Paging, Tile, grouped, height, scaled, tiles, utc};
 
 #[test]
 fn times_are_those_of_the_calendar() {
@@ -60,13 +60,6 @@ fn only_pages_that_exist_are_shown() {
     for wrong in [0, 4, usize::MAX] {
         assert!(Paging::of(Some(wrong), 21, 10).is_err(), "{wrong}");
     }
-}
-#[test]
-fn miners_have_the_control_rooms_colours() {
-    let class = |name: &str| miner_class(Some(&name.parse().unwrap()));
-    assert_eq!([class("node-1"), class("node-10"), class("node-11")], ["m0", "m9", "m0"]);
-    assert_eq!(class("pool"), class("pool"));
-    assert_eq!(miner_class(None), "m-unknown");
 }
 
 const AREA: Tile = Tile { x: 0.0, y: 0.0, width: 1000.0, height: 250.0 };

@@ -24,7 +24,8 @@ fn a_memo_cannot_be_a_script() {
         }
         let page = html(&node, &format!("/tx/{script}"));
         assert!(page.contains("&lt;script&gt;alert('x')&lt;/script&gt;"), "{page}");
-        assert!(!page.contains("<script") && !page.contains("<img"), "{page}");
+        let (_, body) = page.split_once("<body>").unwrap();
+        assert!(!body.contains("<script") && !body.contains("<img"), "{page}");
         assert!(html(&node, &format!("/tx/{bytes}")).contains("ff001b"));
     }
     let shown = data(&node, &format!("/tx/{script}"));
@@ -123,7 +124,7 @@ fn branches_are_told_apart() {
     let stale = find(&forks["branches"], "hash", &json!(lost.hash()));
     assert_eq!((&stale["status"], &stale["branchlen"]), (&json!("valid-fork"), &json!(1)));
     assert_eq!((&stale["fork"]["height"], &stale["blocks"]), (&json!(0), &json!([lost.hash()])));
-    assert!(html(&node, "/forks").contains("It was the active chain. It is not active: another chain has more work."));
+    assert!(html(&node, "/forks").contains("the other branch: dropped"));
     let page = html(&node, &format!("/block/{}", lost.hash()));
     assert!(page.contains("Not in the active chain"), "{page}");
     // The payment is back in the mempool, and its page in the stale block says so.
@@ -141,10 +142,11 @@ fn branches_are_told_apart() {
     let stale = find(&forks["branches"], "hash", &json!(successor.hash()));
     assert_eq!((&stale["status"], &stale["connectedlen"]), (&json!("valid-headers"), &json!(1)));
     let page = html(&node, "/forks");
-    assert!(page.contains("were in the active chain") && !page.contains("never"), "{page}");
+    assert!(page.contains("stays on the one that it had first") && !page.contains("more work"), "{page}");
+    assert_eq!(forks["forks"]["newest"][0]["once_active"], 1);
 
     // Both chains have two blocks, so the reason is the same for the lower block.
-    for path in ["/forks".to_owned(), format!("/block/{}", successor.hash()), format!("/block/{}", lost.hash())] {
+    for path in [format!("/block/{}", successor.hash()), format!("/block/{}", lost.hash())] {
         let page = html(&node, &path);
         assert!(page.contains("got the other one first") && !page.contains("more work"), "{path}: {page}");
     }

@@ -2,17 +2,12 @@
 
 use serde_json::json;
 use tally_node_core::testing::{self, BlockBuilder, allocations, branch_on, key, lock_of, outputs_of, params, pay_on};
-use tally_primitives::block::Block;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, Output, Transaction};
 use tally_primitives::units::Height;
-use tally_testing::node::{Place, TestNode, somebody};
+use tally_testing::node::{Place, somebody};
 
-use super::{FEE, data, html, pay, pay_with_fee, send, start};
-
-fn submit(node: &TestNode, block: &Block) {
-    node.call("submitblock", &[json!(hex::encode(block.to_bytes()))]);
-}
+use super::{FEE, data, html, pay, pay_with_fee, send, start, submit};
 
 #[test]
 fn eight_digits_find_an_old_transaction() {
