@@ -3,7 +3,9 @@
 //! These pages share their origin with the page that holds the control token, and students change their nodes. So the
 //! proxy trusts no node. It builds each request and each response itself, and copies only the parts that it knows.
 //! It forwards the path, query and `Accept` of `GET` and `HEAD` requests. It blocks a node's scripts, its cookies, and
-//! its redirects to other places.
+//! its redirects to other places. The only script that runs is the room's own copy of [`live`].
+
+mod navigation;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -23,12 +25,14 @@ use tally_net::network::{NodeState, now_seconds};
 use tally_net::web::new_token;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+use tally_web::live;
 use tally_web::site::SiteUrl;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::access::{has_token, same_token};
 use crate::hub::Hub;
+use navigation::Navigation;
 
 const MAX_PAGE_BYTES: u64 = 8 << 20;
 
@@ -43,15 +47,19 @@ const MAX_REQUESTS: usize = 48;
 /// How long the token is valid with which the proxy opens a closed explorer.
 const TOKEN_SECONDS: u32 = 60;
 
-/// Both `sandbox` and `default-src` forbid scripts. Without `allow-same-origin`, the server would refuse the page's
-/// stylesheets as requests of another site.
-const CONTENT_SECURITY_POLICY: &str = "sandbox allow-forms allow-same-origin; default-src 'none'; style-src 'self'; \
-    img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+/// For everything but pages. Both `sandbox` and `default-src` forbid scripts.
+const NOTHING_RUNS: &str = "sandbox; default-src 'none'; frame-ancestors 'none'";
+
+/// For pages, in front of the policy that allows only the room's script. Without `allow-same-origin`, the server would
+/// refuse the page's stylesheets as requests of another site.
+const PAGE_SANDBOX: &str = "sandbox allow-forms allow-same-origin allow-scripts";
+
+const HTML: &str = "text/html; charset=utf-8";
 
 /// Anything else becomes plain text. The room's page may load scripts from its whole origin, so no response of a node
 /// may have the type of a script.
 const CONTENT_TYPES: [&str; 5] = [
-    "text/html; charset=utf-8",
+    HTML,
     "text/css; charset=utf-8",
     "application/json",
     "text/plain; version=0.0.4; charset=utf-8",
@@ -103,6 +111,7 @@ pub fn routes(hub: Arc<Hub>, audience: Audience) -> Router {
         .route("/explorer/log-in", post(log_in))
         .route("/explorer/{node}", get(show_page))
         .route("/explorer/{node}/", get(show_page))
+        .route(&format!("/explorer/{{node}}{}", live::SCRIPT_PATH), get(live::script))
         .route("/explorer/{node}/{*page}", get(show_page))
         .with_state(Arc::new(proxy))
 }
@@ -153,6 +162,7 @@ impl Proxy {
         let page = page.ok_or(Failure::UnknownNode)?.trim_start_matches('/');
         let request = PageRequest {
             url: format!("http://{}/{page}", self.address_of(node)?),
+            navigation: Navigation { node: node.to_owned(), nodes: self.nodes_with_explorer(), page: page.to_owned() },
             prefix,
             accept: headers.get(header::ACCEPT).cloned(),
             token: self.audience.token_for_node(),
@@ -170,6 +180,10 @@ impl Proxy {
         let node = self.hub.nodes().into_iter().find(|node| node.name == name).ok_or(Failure::UnknownNode)?;
         local_explorer(&node)
     }
+
+    fn nodes_with_explorer(&self) -> Vec<String> {
+        self.hub.nodes().into_iter().filter(|node| local_explorer(node).is_ok()).map(|node| node.name).collect()
+    }
 }
 
 /// A node reports its address itself, and must not send the proxy to another machine.
@@ -178,9 +192,11 @@ fn local_explorer(node: &NodeState) -> Result<SocketAddr, Failure> {
     addresses.web.filter(|web| web.ip().is_loopback()).ok_or(Failure::NoExplorer)
 }
 
-/// Everything that a node learns about a request.
+/// A node learns nothing else about a request.
 struct PageRequest {
     url: String,
+    /// The room adds this to the node's page.
+    navigation: Navigation,
     /// The node begins its links with this path. The room's server adds the path of `--public-url` in front.
     prefix: String,
     accept: Option<HeaderValue>,
@@ -202,7 +218,12 @@ impl PageRequest {
 
         let mut answer = request.call()?;
         let headers = self.safe_headers(answer.status(), answer.headers())?;
-        let body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
+        let mut body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
+        if headers[header::CONTENT_TYPE] == HTML {
+            // As text, the page cannot begin with the mark of another encoding, in which it could hide a refresh.
+            let page = without_refresh(&String::from_utf8_lossy(&body));
+            body = self.navigation.add_to(&page).into_bytes();
+        }
         Ok((answer.status(), headers, Body::from(body)).into_response())
     }
 
@@ -215,7 +236,13 @@ impl PageRequest {
             sent.get(header::CONTENT_TYPE).and_then(|kind| CONTENT_TYPES.into_iter().find(|known| kind == known));
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind.unwrap_or("text/plain; charset=utf-8")));
-        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(CONTENT_SECURITY_POLICY));
+
+        let policy = match kind {
+            Some(HTML) => format!("{PAGE_SANDBOX}; {}", live::content_security_policy()),
+            _ => NOTHING_RUNS.to_owned(),
+        };
+        let policy = HeaderValue::try_from(policy).unwrap_or(HeaderValue::from_static(NOTHING_RUNS));
+        headers.insert(header::CONTENT_SECURITY_POLICY, policy);
 
         if status.is_redirection() {
             let location = sent.get(header::LOCATION).filter(|location| is_below(&self.prefix, location));
@@ -223,6 +250,21 @@ impl PageRequest {
         }
         Ok(headers)
     }
+}
+
+/// A sandbox that allows a script also follows `<meta http-equiv="refresh">`, to any site. With its hyphen as a
+/// character reference, the word is no longer that attribute, but still looks the same in a memo.
+fn without_refresh(page: &str) -> String {
+    let mut safe = String::with_capacity(page.len());
+    let mut copied = 0;
+
+    for (start, _) in page.to_ascii_lowercase().match_indices("http-equiv") {
+        let hyphen = start + "http".len();
+        safe.push_str(&page[copied..hyphen]);
+        safe.push_str("&#45;");
+        copied = hyphen + 1;
+    }
+    safe + &page[copied..]
 }
 
 /// Browsers also read `%2e%2e` as `..` and `\` as `/`, so the path may have only plain characters.

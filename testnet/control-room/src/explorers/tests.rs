@@ -36,7 +36,8 @@ fn a_node_cannot_name_another_machine() {
 fn a_silent_node_times_out() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}/", silent.local_addr().expect("an address"));
-    let request = PageRequest { url, prefix: path_of("node-1"), accept: None, token: None };
+    let navigation = Navigation { node: "node-1".to_owned(), nodes: Vec::new(), page: String::new() };
+    let request = PageRequest { url, navigation, prefix: path_of("node-1"), accept: None, token: None };
 
     assert_eq!(request.fetch(Duration::from_millis(20)).err(), Some(Failure::TooSlow));
 }

@@ -30,6 +30,21 @@ export function takeToken() {
     return storage.getItem(TOKEN);
 }
 
+/**
+ * An explorer opens in a new tab, and links back to the control room, which then needs the token. A new tab gets a copy
+ * of this tab's storage only if it has an opener. It must not keep the opener, because its links may lead anywhere.
+ * @param {MouseEvent} event
+ */
+export function openExplorer(event) {
+    const link = event.target instanceof Element ? event.target.closest("a") : null;
+    if (link?.target !== "_blank" || !link.href.startsWith(at("explorer/"))) return;
+
+    const tab = window.open(link.href);
+    if (!tab) return;
+    tab.opener = null;
+    event.preventDefault();
+}
+
 /** @typedef {import("../../../ui/src/page/page.js").Source} Source */
 
 /** @implements {Source} */

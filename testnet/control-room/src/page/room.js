@@ -1,6 +1,6 @@
 // Connects the page to a running network.
 
-import { Connection, takeToken } from "./connection.js";
+import { Connection, openExplorer, takeToken } from "./connection.js";
 import { isForNotes } from "../../../ui/src/page/course/lecture/notes.js";
 import { Page } from "../../../ui/src/page/page.js";
 import { say } from "../../../ui/src/page/common/words.js";
@@ -19,6 +19,8 @@ if (!isForNotes()) {
         () => page.lost(),
     );
 }
+
+document.addEventListener("click", openExplorer);
 
 // Opening an address with another token in this tab does not reload the page by itself.
 window.addEventListener("hashchange", () => {

@@ -104,9 +104,46 @@ fn a_changed_node_runs_no_script() {
         let answer = fixture.forwarded("GET /explorer/node-1/x", "");
 
         assert!(answer.contains(&format!("content-type: text/{shown};")) && answer.contains("nosniff"), "{answer}");
-        assert!(answer.contains("policy: sandbox allow-forms allow-same-origin; default-src 'none';"), "{answer}");
-        assert!(!answer.contains("planted") && !answer.contains("script"), "{answer}");
+        assert!(!answer.contains("planted"), "{answer}");
+
+        let policy = answer.lines().find_map(|line| line.strip_prefix("content-security-policy: ")).expect("a policy");
+        if shown == "html" {
+            let sandbox = "sandbox allow-forms allow-same-origin allow-scripts";
+            assert!(policy.starts_with(&format!("{sandbox}; default-src 'none'; script-src 'sha256-")), "{policy}");
+        } else {
+            assert!(policy.starts_with("sandbox; default-src 'none';") && !policy.contains("script"), "{policy}");
+        }
     }
+
+    // Nobody answers at the node's port.
+    fixture.add_node();
+    let script = fixture.forwarded("GET /explorer/node-1/live.js", "");
+    assert!(script.contains("content-type: text/javascript") && script.contains("Keeps a page"), "{script}");
+}
+
+#[test]
+fn a_changed_node_cannot_refresh_to_another_site() {
+    let fixture = fixture("");
+    fixture.node_answers(PAGE, "é<meta HTTP-Equiv=refresh content=0><q>http-equiv</q>");
+    let shown = "é<meta HTTP&#45;Equiv=refresh content=0><q>http&#45;equiv</q>";
+    assert_eq!(fixture.page("/explorer/node-1/"), (200, shown.to_owned()));
+}
+
+#[test]
+fn a_page_names_its_node() {
+    let fixture = fixture_at("", false, Some("https://stage.example/room/"));
+    fixture.node_answers(PAGE, "<title>Forks</title><header></header>");
+    let (_, page) = fixture.page("/room/explorer/node-1/tx/ab?coin=1&page=2");
+
+    let parts = [
+        "<title>node-1: Forks</title>",
+        r#" href="/room/explorer/node-1/tx/ab?coin=1&amp;page=2""#,
+        r#" href="/room/">Control room</a></nav></header>"#,
+    ];
+    assert!(parts.iter().all(|part| page.contains(part)), "{page}");
+
+    fixture.node_answers("204 No Content", "");
+    assert_eq!(fixture.page("/room/explorer/node-1/?since=1"), (204, String::new()));
 }
 
 #[test]
