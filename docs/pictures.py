@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the pictures of the control room, the moving one of README.md and those of the book, from real networks.
+"""Makes the pictures of the control room and the explorer, for README.md and the book, from real networks.
 
 Needs Chromium, its driver, and `pip install selenium pillow`. An argument names a `tally` that is already built.
 """
@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
+from urllib.parse import urljoin
 
 from PIL import Image
 from selenium.webdriver import Chrome, ChromeOptions, ChromeService
@@ -37,9 +38,15 @@ STILL = 20
 class Page:
     """The control room in a browser."""
 
-    def __init__(self, browser: Chrome) -> None:
+    def __init__(self, browser: Chrome, network: Path) -> None:
         self.browser = browser
+        self.network = network
         self.wait = WebDriverWait(browser, 120, poll_frequency=0.01)
+
+    def command(self, *words: str) -> str:
+        """Runs `tally testnet` on the page's network, and returns its JSON."""
+        tally = sys.argv[1] if sys.argv[1:] else f"{ROOT}/target/release/tally"
+        return subprocess.check_output([tally, "testnet", *words, "--dir", self.network, "--json"], text=True)
 
     def count(self, selector: str) -> int:
         return len(self.browser.find_elements("css selector", selector))
@@ -94,7 +101,7 @@ def control_room() -> Iterator[Page]:
             room = json.loads(Path(folder, "net/control.json").read_text())
             browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", SCREEN)
             browser.get(f"{room['web']}/#token={room['token']}")
-            page = Page(browser)
+            page = Page(browser, Path(folder, "net"))
             page.wait.until(lambda _: page.count(".cube") > 8)
             yield page
 
@@ -119,6 +126,19 @@ def split() -> None:
         save_still(page.film("To the question")[-1], "control-room.png")
 
 
+def block() -> None:
+    with control_room() as page:
+        page.command("speed", "0")
+        page.command("pay", "12.5")
+        page.command("pay", "3", "--from", "bob", "--to", "alice")
+        page.wait.until(lambda _: json.loads(page.command("rpc", "getmempoolinfo"))["size"] == 2)
+        mined = json.loads(page.command("mine", "node-1"))
+
+        page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {**SCREEN, "width": 1280, "height": 640})
+        page.browser.get(urljoin(page.browser.current_url, f"explorer/node-1/block/{mined['hash']}"))
+        save_still(page.browser.get_screenshot_as_png(), "explorer-block.png")
+
+
 def attack() -> bool:
     """Returns False if this makes no good film: Alice had too much or too little luck, or the pictures are too few."""
     with control_room() as page:
@@ -141,6 +161,7 @@ def attack() -> bool:
 
 
 if __name__ == "__main__":
+    block()
     split()
     while not attack():
         pass
