@@ -177,10 +177,10 @@ pub fn mean_duration(seconds: f64) -> String {
     }
 }
 
-/// A number such as `4.8 million`, with this many decimals. Below a million, it is the whole number.
+/// A number such as `4.8 million`, with this many decimals. Below a thousand, it is the whole number.
 #[doc(hidden)]
 pub fn large_number(number: f64, decimals: usize) -> String {
-    match LARGE_NUMBERS.iter().find(|(_, factor)| number >= *factor) {
+    match LARGE_NUMBERS.iter().chain(&[("thousand", 1e3)]).find(|(_, factor)| number >= *factor) {
         Some((name, factor)) => format!("{:.decimals$} {name}", number / factor),
         None => format!("{number:.0}"),
     }

@@ -235,8 +235,8 @@ impl Fork {
 
         match self.standing {
             Standing::LessWork if self.active.length <= self.other.length => format!(
-                "With block {decider}, the active chain had more work, though not more blocks: its blocks were harder \
-                 to find."
+                "With block {decider}, the active chain had more work, though not more blocks. Its blocks were \
+                 dated closer together, so the difficulty rule gave them lower targets."
             ),
             Standing::LessWork => format!("With block {decider}, the active chain had more work."),
             Standing::EqualWork => {
@@ -269,7 +269,7 @@ impl Fork {
                 ("replaced", format!("block {height} of the active chain has a version that pays the same recipients"))
             }
             Fate::Conflict { winner, height: Some(height), .. } => {
-                (lost, format!("a double spend in block {height} of the active chain spends the same coin ({winner})"))
+                (lost, format!("a double spend in block {height} of the active chain took its coin ({winner})"))
             }
             Fate::NoCoin => (lost, "it spends a coin that only its own branch has".to_owned()),
             Fate::Absent => {
@@ -294,6 +294,9 @@ impl Fork {
         let Unlisted { confirmed, waiting, absent } = self.unlisted;
         let mut remarks = Vec::new();
 
+        if self.payments.iter().any(|listed| matches!(listed.fate, Fate::Conflict { .. })) {
+            remarks.push("Each coin can be spent only once in a chain.".to_owned());
+        }
         if absent > 0 {
             let payments = counted(absent, "more payment");
             remarks.push(format!(

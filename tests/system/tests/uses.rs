@@ -57,7 +57,7 @@ fn why_does_nobody_do_this_to_bitcoin() {
     ];
     user.sees("testnet attack --auto --dir testnet/data --share 0.9", &bill);
     user.sees("wallet history bob", &["+50.00000000 lost in a reorganisation"]);
-    let fork = [" against ", "┬─", "✗", "alice → bob 50 TALLY is lost: a double spend in block"];
+    let fork = [" against ", "┬─", "✗", "alice → bob 50 TALLY is lost: a double spend"];
     user.sees("show forks", &fork);
 }
 

@@ -91,6 +91,10 @@ pub(super) fn draw(rows: &[Row<'_>], palette: &Palette<'_>, label: &str) -> Mark
     }
 }
 
+pub(super) fn legend() -> Markup {
+    html! { "Each block shows its miner, and a " span.gold { "●" } " for each payment." }
+}
+
 struct Drawing<'a> {
     columns: u32,
     palette: &'a Palette<'a>,

@@ -301,21 +301,6 @@ pub(super) fn grouped(number: u64) -> String {
     text
 }
 
-/// A large number with a prefix such as k or M, to be followed by its unit.
-pub(super) fn scaled(number: f64) -> String {
-    let prefixes = ["", " k", " M", " G", " T", " P", " E", " Z"];
-    let mut rest = number;
-    let mut prefix = "";
-    for name in prefixes {
-        prefix = name;
-        if rest < 1000.0 {
-            break;
-        }
-        rest /= 1000.0;
-    }
-    if prefix.is_empty() { format!("{rest:.0} ") } else { format!("{rest:.2}{prefix}") }
-}
-
 pub(super) fn time(seconds: u32) -> Markup {
     html! {
         time datetime=(date::iso(seconds)) { (utc(seconds)) }

@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use super::{HashRate, ShortId, YEAR_SECONDS, approximate_duration, duration, mean_duration};
+use super::{HashRate, ShortId, YEAR_SECONDS, approximate_duration, duration, large_number, mean_duration};
 
 fn read(text: &str) -> Option<f64> {
     text.parse().ok().map(HashRate::per_second)
@@ -90,6 +90,12 @@ fn mean_times_may_be_tiny_or_huge() {
     ] {
         assert_eq!(mean_duration(seconds), text);
     }
+}
+
+#[test]
+fn large_numbers_have_names() {
+    let texts = [12.0, 1234.0, 5e6, 2.5e18].map(|number| large_number(number, 1));
+    assert_eq!(texts, ["12", "1.2 thousand", "5.0 million", "2500.0 quadrillion"]);
 }
 
 #[test]

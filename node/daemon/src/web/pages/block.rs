@@ -12,6 +12,7 @@ use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::human::large_number;
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Transaction};
@@ -246,7 +247,7 @@ impl Page for BlockPage {
             (self.introduction())
             div.steps {
                 (self.tree_step())
-                h2 { "2. Its header " span { "has the root and the previous block’s hash: 80 bytes in hex; numbers and hashes run backwards" } }
+                h2 { "2. Its header " span { "has the root and the previous block’s hash: 80 bytes in hex, each value with its last byte first" } }
                 (header::fields(&self.raw, self.header.height))
                 (self.work_step())
             }
@@ -347,9 +348,12 @@ impl BlockPage {
     fn work_step(&self) -> Markup {
         html! {
             @if let Some(attempts) = &self.nonces {
-                h2 { "3. Its proof of work " span { "is a nonce with which the header’s hash (SHA-256, twice) is not above the target" } }
+                h2 { "3. Its proof of work " span { "is a search: the miner changes the nonce until the header’s hash (SHA-256, twice) is not above the target" } }
                 (header::proof(attempts, &self.header.target))
-                p { "Change a payment, and the root, the header and its hash change too. The work must be done again, for this block and all after it." }
+                p {
+                    "Change a payment, and the root, the header and its hash change too. The search begins again. "
+                    "That also holds for all later blocks, because each header has the previous hash."
+                }
             } @else {
                 h2 { "3. Its hash " span { "is that of the header (SHA-256, twice)" } }
                 div.panel.attempts { code { (self.header.hash) } }
@@ -370,7 +374,7 @@ impl BlockPage {
                     dt { "Time" } dd { (parts::time(header.time)) }
                     dt { "Median time" } dd { (parts::utc(header.mediantime)) }
                     dt { "Version" } dd { code { (header.version_hex) } }
-                    dt { "Work up to here" } dd { (parts::scaled(header.chainwork.to_f64())) "hashes" }
+                    dt { "Work up to here" } dd { (large_number(header.chainwork.to_f64(), 1)) " hashes" }
                     @if let Some(body) = &self.body {
                         @if let Some(miner) = &body.mined_by {
                             dt { "Mined by" } dd {

@@ -146,9 +146,10 @@ impl Page for ForksPage {
 
         html! {
             p.faint.lead {
-                "A node follows the branch with the most work. Only the payments in that branch count."
-                @if self.forks.newest.is_empty() { " Other nodes may have seen branches that never reached this one." }
-                @else { " A " span.gold { "●" } " is a payment." }
+                "A node follows the branch with the most work: the tries that its blocks take on average. "
+                "Only the payments in that branch count. "
+                @if self.forks.newest.is_empty() { "Other nodes may have seen branches that never reached this one." }
+                @else { (chain::legend()) }
             }
             @for fork in &self.forks.newest { (section(fork, &palette)) }
             @if !older.is_empty() {

@@ -11,7 +11,7 @@ use tally_node_core::chain::Chain;
 use tally_primitives::address::Address;
 use tally_primitives::deployment::DeploymentState;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::human::{HashRate, duration};
+use tally_primitives::human::{HashRate, duration, large_number};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::owners::Owners;
 use tally_primitives::pow::Work;
@@ -26,6 +26,7 @@ use crate::rpc::methods::chain::difficulty;
 use crate::rpc::methods::mining::{HASH_RATE_BLOCKS, hash_rate};
 use crate::rpc::methods::network::count_peers;
 use crate::rpc::methods::summaries::{BlockId, summary};
+use crate::web::chain;
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, Page, Result};
 use payments::LOOK_BACK;
@@ -245,7 +246,7 @@ impl HomePage {
         html! {
             p.faint.lead {
                 @if state.height > Height::GENESIS { "Last block: " (parts::block_age(state.time)) ". " }
-                "A " span.gold { "●" } " is a payment."
+                (chain::legend())
             }
             @if !state.in_step {
                 p.warn { "This node is synchronising: block " (state.height) " of " (state.headers) "." }
@@ -266,7 +267,7 @@ impl HomePage {
                 @if state.in_step && peers > 0 { "It is in sync. " }
                 "The last blocks suggest a hash rate of " (HashRate::new(state.network_hashes_per_second)) ". "
                 "The difficulty is " (format!("{:.3}", state.difficulty))
-                ", and the chain has " (parts::scaled(state.chainwork.to_f64())) "hashes of work. "
+                ", and the chain has " (large_number(state.chainwork.to_f64(), 1)) " hashes of work. "
                 "It has " (parts::count(usize::try_from(self.coins).unwrap_or(usize::MAX), "unspent coin")) " with " (self.coin_value.short()) " TALLY."
             }
         }

@@ -136,6 +136,8 @@ async fn explore(
         return reply.refuse(Failure::bad("The parameters after the ? are invalid."));
     };
 
+    // This cannot fail, because the semaphore is never closed.
+    let _turn = app.turns.acquire().await;
     let version = match version::read(&app).await {
         Ok(version) if asked.since.as_ref() == Some(&version) => return StatusCode::NO_CONTENT.into_response(),
         Ok(version) => version,
@@ -143,8 +145,6 @@ async fn explore(
     };
     let live = Reply { version: Some(&version), ..reply };
 
-    // This cannot fail, because the semaphore is never closed.
-    let _turn = app.turns.acquire().await;
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let response = match parts.as_slice() {
         ["" | "index"] => live.with(home::read(&app, &asked, &version).await),

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use super::{Memo, Paging, Tile, grouped, height, scaled, tiles, utc};
+use super::{Memo, Paging, Tile, grouped, height, tiles, utc};
 
 #[test]
 fn times_are_those_of_the_calendar() {
@@ -31,9 +31,6 @@ fn numbers_are_readable() {
     assert_eq!(grouped(0), "0");
     assert_eq!(grouped(999), "999");
     assert_eq!(grouped(1_000_000), "1\u{202f}000\u{202f}000");
-    assert_eq!(scaled(12.0), "12 ");
-    assert_eq!(scaled(1234.0), "1.23 k");
-    assert_eq!(scaled(5e6), "5.00 M");
 }
 
 #[test]
