@@ -134,7 +134,7 @@ def block() -> None:
         page.wait.until(lambda _: json.loads(page.command("rpc", "getmempoolinfo"))["size"] == 2)
         mined = json.loads(page.command("mine", "node-1"))
 
-        page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {**SCREEN, "width": 1280, "height": 640})
+        page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {**SCREEN, "width": 1280, "height": 660})
         page.browser.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
         page.browser.get(urljoin(page.browser.current_url, f"explorer/node-1/block/{mined['hash']}"))
         save_still(page.browser.get_screenshot_as_png(), "explorer-block.png")
