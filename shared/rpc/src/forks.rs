@@ -100,6 +100,8 @@ pub struct BranchPayment {
     /// Its block outside the active chain.
     pub block: BlockHash,
     pub height: Height,
+    /// Of the best chain through that block. Two branches may share the block, and only one of them has lost.
+    pub standing: Standing,
     pub fate: Fate,
 }
 
@@ -205,9 +207,7 @@ impl Fork {
         let state = match self.standing {
             Standing::LessWork if self.once_active == self.other.length => "dropped".to_owned(),
             Standing::LessWork if self.once_active == 0 => "never active on this node".to_owned(),
-            Standing::LessWork => {
-                format!("dropped, after {} had been active", self.once_active)
-            }
+            Standing::LessWork => format!("dropped; {} had been active", self.once_active),
             Standing::EqualWork => "not active".to_owned(),
             Standing::Downloading | Standing::NotConnected => "pending".to_owned(),
             Standing::Invalid => "invalid".to_owned(),
@@ -250,43 +250,16 @@ impl Fork {
                 "The other branch has more work, but this node has not connected its blocks.".to_owned()
             }
             Standing::Invalid => format!(
-                "Block {} of the other branch breaks a rule, or was marked as invalid manually. No work makes up for that.",
+                "Block {} of the other branch breaks a rule, or was marked as invalid manually. No work makes up for \
+                 that.",
                 self.invalid_from.unwrap_or_default()
             ),
         }
     }
 
-    pub fn verdict_on(&self, fate: &Fate) -> Verdict {
-        let lost = if self.standing.has_lost() { "lost" } else { "not in the active chain" };
-
-        let (state, reason) = match fate {
-            Fate::Confirmed { height, .. } => ("confirmed", format!("block {height} of the active chain has it too")),
-            Fate::Waiting => ("waiting", "it is in the mempool, for another block".to_owned()),
-            Fate::Conflict { winner, height: None, .. } => {
-                ("in conflict", format!("an unconfirmed transaction spends the same coin ({winner})"))
-            }
-            Fate::Conflict { height: Some(height), outcome: Outcome::Replaced, .. } => {
-                ("replaced", format!("block {height} of the active chain has a version that pays the same recipients"))
-            }
-            Fate::Conflict { winner, height: Some(height), .. } => {
-                (lost, format!("a double spend in block {height} of the active chain took its coin ({winner})"))
-            }
-            Fate::NoCoin => (lost, "it spends a coin that only its own branch has".to_owned()),
-            Fate::Absent => {
-                ("not in the active chain", "the mempool lacks it too, and no double spend was found".to_owned())
-            }
-        };
-        Verdict { state, reason }
-    }
-
-    /// Whether the recipients of a payment have lost their money.
-    pub fn has_undone(&self, fate: &Fate) -> bool {
-        let is_gone = match fate {
-            Fate::Conflict { height, outcome, .. } => height.is_some() && *outcome != Outcome::Replaced,
-            Fate::NoCoin => true,
-            Fate::Confirmed { .. } | Fate::Waiting | Fate::Absent => false,
-        };
-        is_gone && self.standing.has_lost()
+    /// Whether this node has ever connected the block of a payment. Otherwise the payment may be forged.
+    pub fn has_checked(&self, listed: &BranchPayment) -> bool {
+        listed.height <= self.root.height.saturating_add(self.once_active)
     }
 
     /// The sentences after the list of payments.
@@ -296,6 +269,13 @@ impl Fork {
 
         if self.payments.iter().any(|listed| matches!(listed.fate, Fate::Conflict { .. })) {
             remarks.push("Each coin can be spent only once in a chain.".to_owned());
+        }
+        if self.payments.iter().any(|listed| !listed.is_elsewhere() && !self.has_checked(listed)) {
+            let first = self.root.height.saturating_add(self.once_active).next();
+            remarks.push(format!(
+                "This node has never connected block {first} of the other branch, so payments from there on may be \
+                 forged."
+            ));
         }
         if absent > 0 {
             let payments = counted(absent, "more payment");
@@ -324,6 +304,46 @@ impl Fork {
             });
         }
         remarks
+    }
+}
+
+impl BranchPayment {
+    pub fn verdict(&self) -> Verdict {
+        let lost = if self.standing.has_lost() { "lost" } else { "not in the active chain" };
+
+        let (state, reason) = match &self.fate {
+            Fate::Confirmed { height, .. } => ("confirmed", format!("block {height} of the active chain has it too")),
+            Fate::Waiting => ("waiting", "it is in the mempool, for another block".to_owned()),
+            Fate::Conflict { winner, height: None, .. } => {
+                ("in conflict", format!("an unconfirmed transaction spends the same coin ({winner})"))
+            }
+            Fate::Conflict { height: Some(height), outcome: Outcome::Replaced, .. } => {
+                ("replaced", format!("block {height} of the active chain has a version that pays the same recipients"))
+            }
+            Fate::Conflict { winner, height: Some(height), .. } => {
+                (lost, format!("a double spend in block {height} of the active chain took its coin ({winner})"))
+            }
+            Fate::NoCoin => (lost, "it spends a coin that only its own branch has".to_owned()),
+            Fate::Absent => {
+                ("not in the active chain", "the mempool lacks it too, and no double spend was found".to_owned())
+            }
+        };
+        Verdict { state, reason }
+    }
+
+    /// Whether the active chain or the mempool has it too.
+    pub fn is_elsewhere(&self) -> bool {
+        matches!(self.fate, Fate::Confirmed { .. } | Fate::Waiting)
+    }
+
+    /// Whether the recipients have lost their money.
+    pub fn is_lost(&self) -> bool {
+        let is_gone = match &self.fate {
+            Fate::Conflict { height, outcome, .. } => height.is_some() && *outcome != Outcome::Replaced,
+            Fate::NoCoin => true,
+            Fate::Confirmed { .. } | Fate::Waiting | Fate::Absent => false,
+        };
+        is_gone && self.standing.has_lost()
     }
 }
 

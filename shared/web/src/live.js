@@ -3,6 +3,9 @@
 // In the control room, the page comes from a node that nobody trusts. So this script takes no address and no code from
 // the page.
 
+// This tells the type checker that the file is a module.
+export {};
+
 const INTERVAL_MS = 1000;
 /** The page reports a silent node after this time, but waits longer for the answer. */
 const SILENCE_MS = 2000;

@@ -221,8 +221,9 @@ impl PageRequest {
         let mut body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
         if headers[header::CONTENT_TYPE] == HTML {
             // As text, the page cannot begin with the mark of another encoding, in which it could hide a refresh.
-            let page = without_refresh(&String::from_utf8_lossy(&body));
-            body = self.navigation.add_to(&page).into_bytes();
+            let page = self.navigation.add_to(&String::from_utf8_lossy(&body));
+            // This comes last, because the navigation repeats a path that the node may have chosen.
+            body = without_refresh(&page).into_bytes();
         }
         Ok((answer.status(), headers, Body::from(body)).into_response())
     }

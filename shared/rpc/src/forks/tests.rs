@@ -1,8 +1,10 @@
 use tally_primitives::hash::BlockHash;
+use tally_primitives::owners::Owners;
 use tally_primitives::pow::Work;
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use super::{BlockLabel, Fate, Fork, Side, Standing, Unlisted};
+use super::{BlockLabel, BranchPayment, Fate, Fork, Payment, Side, Standing, Unlisted};
 
 fn side(length: u32, hashes: u64) -> Side {
     let work: Work = format!("{hashes:064x}").parse().unwrap();
@@ -38,18 +40,21 @@ fn a_close_win_shows_the_digits_that_differ() {
     assert!(close.reason().contains("more work, though not more blocks"));
 }
 
+fn listed(standing: Standing, fate: Fate) -> BranchPayment {
+    let payment = Payment::of(&Transaction::new(Vec::new(), Vec::new()), &Owners::default());
+    BranchPayment { payment, block: BlockHash::ZERO, height: Height::new(20), standing, fate }
+}
+
 #[test]
 fn nothing_is_lost_before_a_branch_has_lost() {
     for standing in [Standing::EqualWork, Standing::Downloading, Standing::NotConnected] {
-        let open = fork(standing, side(1, 2), side(1, 2));
-        assert_eq!(open.verdict_on(&Fate::NoCoin).state, "not in the active chain");
-        assert!(!open.has_undone(&Fate::NoCoin));
-        assert_eq!(open.remarks(), ["The other branch has no payments."]);
+        assert_eq!(listed(standing, Fate::NoCoin).verdict().state, "not in the active chain");
+        assert!(!listed(standing, Fate::NoCoin).is_lost());
+        assert_eq!(fork(standing, side(1, 2), side(1, 2)).remarks(), ["The other branch has no payments."]);
     }
 
-    let decided = fork(Standing::LessWork, side(2, 4), side(1, 2));
-    assert_eq!(decided.verdict_on(&Fate::NoCoin).state, "lost");
-    assert!(!decided.has_undone(&Fate::Absent), "the node has not seen what became of it");
+    assert_eq!(listed(Standing::LessWork, Fate::NoCoin).verdict().state, "lost");
+    assert!(!listed(Standing::LessWork, Fate::Absent).is_lost(), "the node has not seen what became of it");
 }
 
 #[test]

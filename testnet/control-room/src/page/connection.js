@@ -37,7 +37,8 @@ export function takeToken() {
  */
 export function openExplorer(event) {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
-    if (link?.target !== "_blank" || !link.href.startsWith(at("explorer/"))) return;
+    const isContextMenu = event.button > 1;
+    if (isContextMenu || link?.target !== "_blank" || !link.href.startsWith(at("explorer/"))) return;
 
     const tab = window.open(link.href);
     if (!tab) return;

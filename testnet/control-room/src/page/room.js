@@ -21,6 +21,7 @@ if (!isForNotes()) {
 }
 
 document.addEventListener("click", openExplorer);
+document.addEventListener("auxclick", openExplorer);
 
 // Opening an address with another token in this tab does not reload the page by itself.
 window.addEventListener("hashchange", () => {

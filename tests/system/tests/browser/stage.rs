@@ -42,7 +42,7 @@ fn open_card(room: &RoomPage, hash: &str) {
     let block: Value = room.net.client(0).call("getblock", vec![json!(hash)]).expect("it answers");
     let root = block["merkleroot"].as_str().expect("a hash");
 
-    room.click(&format!("[data-block='{hash}'] .face"));
+    room.click(&format!("[data-block='{hash}']"));
     room.sees("its Merkle root", || room.browser.texts("#block-facts dd").iter().any(|text| text == root));
 }
 

@@ -59,7 +59,7 @@ fn list_payments(fork: &Fork) -> Vec<String> {
 
     let mut lines = Vec::new();
     for listed in &fork.payments {
-        let Verdict { state, reason } = fork.verdict_on(&listed.fate);
+        let Verdict { state, reason } = listed.verdict();
         let id = findable(&listed.payment.txid, tip);
         lines.push(with_arrows(&format!("  {id}  {} is {state}: {reason}.", listed.payment)));
     }

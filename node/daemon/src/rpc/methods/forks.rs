@@ -1,13 +1,14 @@
 //! Compares the branches outside the active chain with it, for `getforks` and the explorer.
 
 mod payments;
+mod standing;
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 
 use serde_json::Value;
-use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::{BlockIndex, Entry, EntryId};
 use tally_node_core::chain::store::BlockStatus;
+use tally_node_core::chain::{Chain, Tip};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::forks::{BlockLabel, Fork, Forks, Side, Standing};
@@ -16,6 +17,7 @@ use super::json_of;
 use super::summaries::{BlockId, summary};
 use crate::rpc::{Context, Result};
 use payments::Budget;
+pub(crate) use standing::{standing, standing_of};
 
 const MAX_FORKS: usize = 10;
 
@@ -50,9 +52,12 @@ pub(super) async fn getforks(context: &Context) -> Result<Value> {
 
 pub(crate) async fn read(context: &Context) -> Result<Forks> {
     let compared = context.ask(|chain| {
-        let ends = highest_ends(chain, MAX_FORKS);
-        let comparisons = Vec::from_iter(ends.into_iter().filter_map(|end| compare(chain, end)));
-        (chain.index().leaves().len() - 1, comparisons)
+        let tip = chain.tip();
+        let ends = Vec::from_iter(other_ends(chain).filter(|end| !continues_tip(chain.index(), &tip, *end)));
+        let count = ends.len();
+
+        let newest = highest(chain.index(), ends, MAX_FORKS);
+        (count, Vec::from_iter(newest.into_iter().filter_map(|end| compare(chain, end))))
     });
     let (count, comparisons) = compared.await?;
 
@@ -76,30 +81,26 @@ pub(crate) async fn read(context: &Context) -> Result<Forks> {
     Ok(Forks { count, newest })
 }
 
-/// The last blocks of the highest branches outside the active chain, highest first.
-pub(crate) fn highest_ends(chain: &Chain, limit: usize) -> Vec<EntryId> {
-    let index = chain.index();
-    let tip = index.find(&chain.tip().hash);
-    let order = |end: &EntryId| Reverse((index.get(*end).height, index.get(*end).hash));
+/// The last block of each branch outside the active chain.
+pub(crate) fn other_ends(chain: &Chain) -> impl Iterator<Item = EntryId> {
+    let tip = chain.index().find(&chain.tip().hash);
+    chain.index().leaves().iter().copied().filter(move |end| Some(*end) != tip)
+}
 
-    let mut ends = Vec::from_iter(index.leaves().iter().copied().filter(|end| Some(*end) != tip));
+/// Valid headers above the tip are not a fork. The node is only catching up.
+fn continues_tip(index: &BlockIndex, tip: &Tip, end: EntryId) -> bool {
+    index.ancestor(end, tip.height).is_some_and(|id| index.get(id).hash == tip.hash) && !index.get(end).is_invalid()
+}
+
+/// The highest of these blocks, highest first.
+pub(crate) fn highest(index: &BlockIndex, mut ends: Vec<EntryId>, limit: usize) -> Vec<EntryId> {
+    let order = |end: &EntryId| Reverse((index.get(*end).height, index.get(*end).hash));
     if ends.len() > limit {
         ends.select_nth_unstable_by_key(limit, order);
         ends.truncate(limit);
     }
     ends.sort_by_key(order);
     ends
-}
-
-/// Why the chain that ends with this block is not the active one.
-pub(crate) fn standing(chain: &Chain, end: &Entry) -> Standing {
-    match end.work.cmp(&chain.tip().work) {
-        _ if end.is_invalid() => Standing::Invalid,
-        Ordering::Less => Standing::LessWork,
-        Ordering::Equal => Standing::EqualWork,
-        Ordering::Greater if end.linked => Standing::NotConnected,
-        Ordering::Greater => Standing::Downloading,
-    }
 }
 
 fn compare(chain: &Chain, end: EntryId) -> Option<Comparison> {

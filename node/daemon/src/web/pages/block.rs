@@ -23,6 +23,7 @@ use tally_rpc::forks::Standing;
 use super::{App, Asked, branch};
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
+use crate::rpc::methods::forks::standing_of;
 use crate::store::records::fee;
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, MAX_TILES, Memo, Page, Paging, Piece, Pieces, Result};
@@ -149,7 +150,7 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
 fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
     let header = header_info(chain, hash)?;
     let raw = *chain.header(hash)?;
-    let standing = branch::standing_of(chain, hash);
+    let standing = standing_of(chain, hash);
     let fate = match standing {
         None => ChainStatus::Active,
         Some(Standing::LessWork | Standing::EqualWork) => ChainStatus::Stale,

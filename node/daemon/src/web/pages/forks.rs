@@ -1,5 +1,7 @@
 //! `/forks`: both sides of the newest forks, what has become of the dropped payments, and a list of older branches.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
@@ -14,7 +16,7 @@ use tokio::sync::Mutex;
 
 use super::App;
 use crate::rpc::Context;
-use crate::rpc::methods::forks::{self, highest_ends, standing};
+use crate::rpc::methods::forks::{self, highest, other_ends, standing};
 use crate::web::chain::{self, Cell, Row};
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Page, Result};
@@ -80,10 +82,10 @@ pub(super) async fn read(app: &App, version: &str) -> Result<ForksPage> {
 
     let page = app.context.ask(|chain| {
         let tip = chain.index().find(&chain.tip().hash);
-        let leaves = chain.index().leaves();
-        let known = 1 + leaves.iter().filter(|leaf| Some(**leaf) != tip).count();
+        let others = Vec::from_iter(other_ends(chain));
+        let known = 1 + others.len();
 
-        let ends = tip.into_iter().chain(highest_ends(chain, MAX_BRANCHES - 1));
+        let ends = tip.into_iter().chain(highest(chain.index(), others, MAX_BRANCHES - 1));
         ForksPage { known, branches: ends.map(|end| branch(chain, end)).collect(), forks }
     });
     Ok(page.await?)
@@ -106,15 +108,15 @@ pub(super) fn miners(fork: &Fork) -> impl Iterator<Item = &MinerName> {
     blocks.filter_map(|block| block.mined_by.as_ref())
 }
 
-/// The id of a fork's section.
+/// The id of a fork's section. It stays while the branch grows, and branches with the same first block share it.
 pub(super) fn anchor(fork: &Fork) -> String {
-    fork.other.blocks.last().map(|end| format!("fork-{}", end.hash)).unwrap_or_default()
+    fork.other.blocks.first().map(|first| format!("fork-{}", first.hash)).unwrap_or_default()
 }
 
 /// What has become of a payment, with a link to the block or the transaction that shows it.
-pub(super) fn verdict(fork: &Fork, fate: &Fate) -> Markup {
-    let Verdict { state, reason } = fork.verdict_on(fate);
-    let evidence = match fate {
+pub(super) fn verdict(listed: &BranchPayment) -> Markup {
+    let Verdict { state, reason } = listed.verdict();
+    let evidence = match &listed.fate {
         Fate::Confirmed { block, .. } => Some(format!("/block/{block}")),
         Fate::Waiting => Some("/mempool".to_owned()),
         Fate::Conflict { winner, .. } => Some(parts::transaction_path(&winner.txid, None)),
@@ -122,15 +124,14 @@ pub(super) fn verdict(fork: &Fork, fate: &Fate) -> Markup {
     };
 
     html! {
-        span.bad[fork.has_undone(fate)].good[matches!(fate, Fate::Confirmed { .. })] { (state) } ": "
+        span.bad[listed.is_lost()].good[matches!(listed.fate, Fate::Confirmed { .. })] { (state) } ": "
         @if let Some(path) = evidence { a href=(path) { (reason) } } @else { (reason) }
     }
 }
 
 /// The page of a payment: in its own block, unless the active chain or the mempool has it.
-pub(super) fn path_of(listed: &BranchPayment) -> String {
-    let is_elsewhere = matches!(listed.fate, Fate::Confirmed { .. } | Fate::Waiting);
-    parts::transaction_path(&listed.payment.txid, (!is_elsewhere).then_some(&listed.block))
+fn path_of(listed: &BranchPayment) -> String {
+    parts::transaction_path(&listed.payment.txid, (!listed.is_elsewhere()).then_some(&listed.block))
 }
 
 impl Page for ForksPage {
@@ -142,7 +143,9 @@ impl Page for ForksPage {
 
     fn content(&self) -> Markup {
         let palette = Palette::of(self.forks.newest.iter().flat_map(miners));
-        let older = self.branches.get(1 + self.forks.newest.len()..).unwrap_or_default();
+        let drawn = Vec::from_iter(self.forks.newest.iter().filter_map(|fork| Some(fork.other.blocks.last()?.hash)));
+        let others = Vec::from_iter(self.branches.iter().skip(1).filter(|branch| !drawn.contains(&branch.tip.hash)));
+        let mut anchors = BTreeSet::new();
 
         html! {
             p.faint.lead {
@@ -151,17 +154,20 @@ impl Page for ForksPage {
                 @if self.forks.newest.is_empty() { "Other nodes may have seen branches that never reached this one." }
                 @else { (chain::legend()) }
             }
-            @for fork in &self.forks.newest { (section(fork, &palette)) }
-            @if !older.is_empty() {
-                h2 { "Older branches" }
+            @for fork in &self.forks.newest {
+                @let id = Some(anchor(fork)).filter(|id| anchors.insert(id.clone()));
+                section.panel.fork id=[id] { (describe(fork, &palette)) }
+            }
+            @if !others.is_empty() {
+                h2 { "Other branches" }
                 @if self.branches.len() < self.known { p { "Only the " (self.branches.len()) " highest branches are listed." } }
-                (list(older))
+                (list(&others))
             }
         }
     }
 }
 
-fn section(fork: &Fork, palette: &Palette<'_>) -> Markup {
+fn describe(fork: &Fork, palette: &Palette<'_>) -> Markup {
     let first = fork.root.height.next();
     let active = [vec![Cell::Block(&fork.root)], chain::cells(first, &fork.active.blocks)].concat();
     let rows = [
@@ -170,22 +176,20 @@ fn section(fork: &Fork, palette: &Palette<'_>) -> Markup {
     ];
 
     html! {
-        section.panel.fork id=(anchor(fork)) {
-            h2 { (fork.headline()) }
-            div.sides {
-                (caption("active", &fork.active_caption()))
-                (chain::draw(&rows, palette, "The active chain, and the other branch below it"))
-                (caption("other", &fork.other_caption()))
-            }
-            p { (fork.reason()) }
-            @for listed in &fork.payments {
-                p.payment {
-                    a.undone[fork.has_undone(&listed.fate)] href=(path_of(listed)) { (listed.payment) }
-                    ", in block " (listed.height) " of the other branch, is " (verdict(fork, &listed.fate)) "."
-                }
-            }
-            p.faint { (fork.remarks().join(" ")) }
+        h2 { (fork.headline()) }
+        div.sides {
+            (caption("active", &fork.active_caption()))
+            (chain::draw(&rows, palette, "The active chain, and the other branch below it"))
+            (caption("other", &fork.other_caption()))
         }
+        p { (fork.reason()) }
+        @for listed in &fork.payments {
+            p.payment {
+                a.undone[listed.is_lost()] href=(path_of(listed)) { (listed.payment) }
+                ", in block " (listed.height) " of the other branch, is " (verdict(listed)) "."
+            }
+        }
+        p.faint { (fork.remarks().join(" ")) }
     }
 }
 
@@ -193,7 +197,7 @@ fn caption(side: &str, caption: &Caption) -> Markup {
     html! { p class=(side) { b { (caption.work) } span { (caption.state) } } }
 }
 
-fn list(branches: &[Branch]) -> Markup {
+fn list(branches: &[&Branch]) -> Markup {
     let headings = html! { th { "Last block" } th.number { "After block" } th.number { "Blocks" } th { "State" } };
     let rows = html! {
         @for branch in branches {

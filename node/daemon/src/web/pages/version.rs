@@ -2,6 +2,8 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use tally_node_core::chain::store::ChainStore;
+
 use super::App;
 use crate::rpc::methods::network::count_peers;
 use crate::web::parts::Result;
@@ -23,9 +25,7 @@ pub(super) async fn read(app: &App) -> Result<String> {
     work.tip.hash(&mut state);
     work.sequence.hash(&mut state);
     app.pool.next_stamp().await.sequence.hash(&mut state);
-    let coins = context.read(|store| store.stats()).await?;
-    coins.count.hash(&mut state);
-    coins.total.hash(&mut state);
+    context.read(ChainStore::tip).await??.hash(&mut state);
 
     let state = context.node.call(move |core, now| {
         let index = core.node.chain().index();

@@ -91,6 +91,31 @@ fn a_tie_has_no_loser() {
 }
 
 #[test]
+fn a_shared_block_follows_its_best_branch() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    submit_branch(&node, 1, 3, &[pay(0, lock_of(&key(5)), b"")]);
+    let tying = submit_branch(&node, 2, 3, &[pay(0, lock_of(&key(6)), b"")]);
+    submit(&node, &BlockBuilder::on(&params(), &tying[0].header, Height::new(1)).extra(3).build());
+
+    let page = words(&html(&node, "/forks"));
+    assert!(page.contains("3 blocks against 2") && !page.contains("is lost"), "{page}");
+}
+
+#[test]
+fn an_unchecked_payment_is_not_on_the_home_page() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    submit_branch(&node, 1, 2, &[pay(0, lock_of(&key(5)), b"")]);
+    let mut forged = pay(0, lock_of(&key(5)), b"");
+    forged.outputs[0].lock = lock_of(&key(6));
+    submit_branch(&node, 2, 1, &[forged]);
+
+    assert!(html(&node, "/forks").contains("payments from there on may be forged"));
+    assert_eq!(data(&node, "/")["payments"].as_array().unwrap().len(), 1);
+}
+
+#[test]
 fn a_fork_says_what_it_has_not_read() {
     let place = Place::new(&params());
     let node = start(&place);
@@ -117,7 +142,7 @@ fn older_branches_are_only_listed() {
     }
 
     let page = html(&node, "/forks");
-    let (drawn, listed) = page.split_once("Older branches").unwrap();
+    let (drawn, listed) = page.split_once("Other branches").unwrap();
     assert!(drawn.contains("This node has seen 11 forks"));
     assert_eq!(drawn.matches("3 blocks against 2").count(), 10);
     assert!(listed.contains(&oldest[0].hash().to_string()));

@@ -127,6 +127,10 @@ fn a_changed_node_cannot_refresh_to_another_site() {
     fixture.node_answers(PAGE, "é<meta HTTP-Equiv=refresh content=0><q>http-equiv</q>");
     let shown = "é<meta HTTP&#45;Equiv=refresh content=0><q>http&#45;equiv</q>";
     assert_eq!(fixture.page("/explorer/node-1/"), (200, shown.to_owned()));
+
+    fixture.node_answers(PAGE, "<meta content=0 a='</header>");
+    let (_, page) = fixture.page("/explorer/node-1/'http-equiv='refresh'b='");
+    assert!(page.contains("'refresh'") && !page.contains("http-equiv"), "{page}");
 }
 
 #[test]

@@ -10,8 +10,9 @@ use tally_primitives::conflict::Conflict;
 use tally_primitives::hash::Txid;
 use tally_primitives::owners::Owners;
 use tally_primitives::transaction::Transaction;
-use tally_rpc::forks::{BranchPayment, Fate, Payment, Unlisted};
+use tally_rpc::forks::{BranchPayment, Fate, Payment, Standing, Unlisted};
 
+use super::standing::standing_of;
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::body;
 use crate::rpc::methods::spenders::rival_of;
@@ -146,8 +147,12 @@ async fn explain(context: &Context, found: Found, excluded: &BTreeSet<Txid>) -> 
         }
         known => known,
     };
-    let payment = Payment::of(transaction, &Owners::default());
-    Ok(BranchPayment { payment, block: found.id.hash, height: found.id.height, fate })
+
+    // A block that has just become active was pending a moment ago.
+    let BlockId { height, hash: block } = found.id;
+    let standing = context.ask(move |chain| standing_of(chain, &block)).await?.unwrap_or(Standing::NotConnected);
+
+    Ok(BranchPayment { payment: Payment::of(transaction, &Owners::default()), block, height, standing, fate })
 }
 
 async fn conflict_of(context: &Context, loser: &Transaction) -> Result<Option<Fate>> {

@@ -1,5 +1,7 @@
 use std::sync::Arc;
 
+use tally_node_core::chain::Chain;
+use tally_node_core::chain::index::EntryId;
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::testing::{TestChain, branch_on, now, params, sealed};
 use tally_primitives::block::Block;
@@ -7,7 +9,11 @@ use tally_primitives::params::Params;
 use tally_primitives::units::Height;
 use tally_rpc::forks::Standing;
 
-use super::{Branch, Comparison, compare, highest_ends};
+use super::{Branch, Comparison, compare, continues_tip, highest, other_ends};
+
+fn highest_ends(chain: &Chain, limit: usize) -> Vec<EntryId> {
+    highest(chain.index(), other_ends(chain).collect(), limit)
+}
 
 fn newest(test: &TestChain) -> Comparison {
     compare(&test.chain, highest_ends(&test.chain, 1)[0]).unwrap()
@@ -50,6 +56,18 @@ fn headers_with_more_work_are_pending() {
     assert_eq!(fork.standing, Standing::Downloading);
     assert_eq!([fork.active.length, fork.other.length, fork.once_active], [1, 3, 0]);
     assert_eq!(Vec::from_iter(fork.to_read.iter().map(|block| block.hash)), [branch[0].hash()]);
+}
+
+#[test]
+fn only_invalid_blocks_above_the_tip_are_forks() {
+    let mut test = TestChain::new();
+    let next = test.next().build();
+    test.chain.accept_header(&next.header, now()).unwrap();
+    let end = highest_ends(&test.chain, 1)[0];
+    assert!(continues_tip(test.chain.index(), &test.chain.tip(), end));
+
+    test.chain.invalidate_block(&next.hash()).unwrap();
+    assert!(!continues_tip(test.chain.index(), &test.chain.tip(), end));
 }
 
 #[test]

@@ -90,11 +90,14 @@ pub(super) async fn latest(app: &App, chain: &[BlockId], forks: &[Fork], owners:
     Ok(rows)
 }
 
+/// Only payments that this node had confirmed.
 fn lost(fork: &Fork, lowest: Height, owners: &Owners) -> impl Iterator<Item = Row> {
-    let undone = fork.payments.iter().filter(move |listed| listed.height >= lowest && fork.has_undone(&listed.fate));
+    let undone = fork
+        .payments
+        .iter()
+        .filter(move |listed| listed.height >= lowest && listed.is_lost() && fork.has_checked(listed));
     undone.map(|listed| {
-        let state =
-            State::Lost { block: listed.block, height: listed.height, verdict: forks::verdict(fork, &listed.fate) };
+        let state = State::Lost { block: listed.block, height: listed.height, verdict: forks::verdict(listed) };
         Row::of(&listed.payment.transaction, state, owners)
     })
 }
