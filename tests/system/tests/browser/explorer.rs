@@ -192,6 +192,7 @@ fn each_explorer_says_whose_view_it_is() {
     assert_eq!(room.browser.texts(".nodes [aria-current]"), ["2"]);
 
     room.click(".nodes .room");
+    room.sees("the control room", || room.browser.eval("document.body?.dataset.connection ?? ''") == "live");
     room.click("#do-pause");
     room.sees("the controls work in this tab too", || room.browser.texts("#do-pause") == ["Resume mining"]);
 }
