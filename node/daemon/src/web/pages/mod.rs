@@ -36,7 +36,7 @@ use tally_process::files;
 use tally_process::testnet::address_list;
 use tokio::sync::Semaphore;
 
-use super::parts::{Failure, Format, FoundDamage, Reply, Result};
+use super::parts::{Failure, Format, FoundDamage, Page, Reply, Result};
 use crate::machine::task::blocking;
 use crate::rpc::Context;
 use forks::KnownForks;
@@ -138,23 +138,16 @@ async fn explore(
 
     // This cannot fail, because the semaphore is never closed.
     let _turn = app.turns.acquire().await;
-    let version = match version::read(&app).await {
-        Ok(version) if asked.since.as_ref() == Some(&version) => return StatusCode::NO_CONTENT.into_response(),
-        Ok(version) => version,
-        Err(failure) => return reply.refuse(failure),
-    };
-    let live = Reply { version: Some(&version), ..reply };
-
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let response = match parts.as_slice() {
-        ["" | "index"] => live.with(home::read(&app, &asked, &version).await),
+        ["" | "index"] => live(&app, &asked, reply, async |version| home::read(&app, &asked, version).await).await,
         ["block", id] => reply.with(block::read(&app, id, &asked).await),
-        ["tx", txid] => live.with(transaction::read(&app, txid, &asked).await),
+        ["tx", txid] => live(&app, &asked, reply, async |_| transaction::read(&app, txid, &asked).await).await,
         ["spender", txid, index] => reply.with(spender::read(&app.context, txid, index, asked.after.as_deref()).await),
-        ["address", address] => live.with(address::read(&app, address, &asked).await),
-        ["mempool"] => live.with(mempool::read(&app).await),
+        ["address", address] => live(&app, &asked, reply, async |_| address::read(&app, address, &asked).await).await,
+        ["mempool"] => live(&app, &asked, reply, async |_| mempool::read(&app).await).await,
         ["peers"] => reply.with(peers::read(&app).await),
-        ["forks"] => live.with(forks::read(&app, &version).await),
+        ["forks"] => live(&app, &asked, reply, async |version| forks::read(&app, version).await).await,
         ["search"] => reply.with(search::read(&app, &asked.q).await),
         _ => reply.refuse(Failure::unknown(format!("There is no page {path}."))),
     };
@@ -162,6 +155,20 @@ async fn explore(
         app.context.store.suspect(what);
     }
     response
+}
+
+/// Answers with a page that updates itself. `read` gets the page's version, and runs only if the browser has another.
+async fn live<P: Page>(
+    app: &App,
+    asked: &Asked,
+    reply: Reply<'_>,
+    read: impl AsyncFnOnce(&str) -> Result<P>,
+) -> Response {
+    match version::read(app).await {
+        Ok(version) if asked.since.as_ref() == Some(&version) => StatusCode::NO_CONTENT.into_response(),
+        Ok(version) => Reply { version: Some(&version), ..reply }.with(read(&version).await),
+        Err(failure) => reply.refuse(failure),
+    }
 }
 
 async fn refuse_method(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
