@@ -27,7 +27,7 @@ use crate::network::regions::Region;
 use crate::network::{Latency, Link, Network};
 use crate::play::attackers::{Attacker, SPARE_HOSTS};
 use crate::play::mining::{Mining, make_history};
-use crate::world::news::{Alarm, Callback, Ears, Letter, News};
+use crate::world::news::{Alarm, Callback, Letter, News};
 use crate::world::{World, WorldConfig};
 
 pub use crate::play::actions::{Action, Done};
@@ -81,7 +81,7 @@ impl Play {
             gossip: false,
             ..WorldConfig::new(seed, hosts, links.clone(), network)
         });
-        world.ears = Some(Box::new(Ears::new(hosts)));
+        world.start_observer();
         let mut play = Play {
             world,
             story: Story { settings, ..Story::default() },
@@ -258,7 +258,7 @@ impl Play {
 
     /// The region of a node, if the nodes are all over the world.
     pub fn region(&self, node: usize) -> Option<Region> {
-        match &self.world.transit.network().latency {
+        match &self.world.network().latency {
             Latency::Regions { of } => of.get(node).copied(),
             _ => None,
         }
@@ -284,20 +284,17 @@ impl Play {
 
     /// The last messages of a node, the oldest first.
     pub fn letters(&self, node: usize) -> impl Iterator<Item = &Letter> {
-        let letters = self.world.ears.as_ref().and_then(|ears| ears.letters.get(node));
-        letters.into_iter().flatten()
+        self.world.letters(node)
     }
 
     /// What has happened since the last call.
     pub fn take_news(&mut self) -> Vec<News> {
-        self.world.ears.as_mut().map(|ears| ears.news.take()).unwrap_or_default()
+        self.world.take_news()
     }
 
     /// Whether to collect news. While a world runs silently, nobody needs them.
     pub fn collect_news(&mut self, wanted: bool) {
-        if let Some(ears) = &mut self.world.ears {
-            ears.news.is_closed = !wanted;
-        }
+        self.world.collect_news(wanted);
     }
 }
 

@@ -230,7 +230,7 @@ impl Play {
         }
         let done = self.try_action(&action)?;
         let words = write_action(&action, self.settings().people);
-        self.world.log.note(self.world.now, 0, "act", words.as_bytes());
+        self.world.log_action(&words);
         self.story.actions.push((self.now_ms(), action));
         Ok(done)
     }

@@ -246,6 +246,42 @@ fn block_in(message: &Message, node: Option<&Node>) -> Option<BlockHash> {
 }
 
 impl World {
+    /// From here on the world collects news and calls its player back.
+    pub(crate) fn start_observer(&mut self) {
+        self.ears = Some(Box::new(Ears::new(self.hosts.len())));
+    }
+
+    /// Calls the player back when one of these hosts has a new tip.
+    pub(crate) fn follow(&mut self, hosts: impl IntoIterator<Item = usize>) {
+        if let Some(ears) = &mut self.ears {
+            ears.followed = hosts.into_iter().collect();
+        }
+    }
+
+    pub(crate) fn letters(&self, host: usize) -> impl Iterator<Item = &Letter> {
+        let letters = self.ears.as_ref().and_then(|ears| ears.letters.get(host));
+        letters.into_iter().flatten()
+    }
+
+    pub(crate) fn take_news(&mut self) -> Vec<News> {
+        self.ears.as_mut().map(|ears| ears.news.take()).unwrap_or_default()
+    }
+
+    pub(crate) fn collect_news(&mut self, wanted: bool) {
+        if let Some(ears) = &mut self.ears {
+            ears.news.is_closed = !wanted;
+        }
+    }
+
+    /// Makes an action of the player a part of the hash over all events.
+    pub(crate) fn log_action(&mut self, words: &str) {
+        self.log.note(self.now, 0, "act", words.as_bytes());
+    }
+
+    pub(crate) fn network(&self) -> &crate::network::Network {
+        self.transit.network()
+    }
+
     /// Lets time pass until `end`, or until the player must act. Returns the calls; there are none at the end.
     pub(crate) fn run_to_call(&mut self, end: VirtualTime) -> Vec<Callback> {
         loop {

@@ -115,9 +115,7 @@ impl Play {
 
     /// From now on the attacker acts when one of these hosts has a new tip.
     fn follow(&mut self, hosts: impl IntoIterator<Item = usize>) {
-        if let Some(ears) = &mut self.world.ears {
-            ears.followed = hosts.into_iter().collect();
-        }
+        self.world.follow(hosts);
     }
 
     pub(super) fn attacker_sees_tip(&mut self, host: usize) {
