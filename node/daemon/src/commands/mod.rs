@@ -22,7 +22,7 @@ use tally_primitives::printable;
 use tally_process::{arguments, lines, wrap};
 
 use crate::machine::{CommandError, Result, random_bytes};
-use crate::store::records::INDEX_VERSION;
+use crate::store::index::records::INDEX_VERSION;
 use crate::store::snapshot::SNAPSHOT_VERSION;
 use access::{TokenArgs, UserArgs};
 use config::settings::RunArgs;

@@ -20,19 +20,21 @@ use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
 use super::{Bar, print_json, print_text, start_for_command};
 use crate::machine::{self, CommandError, Result, clock};
-use crate::store::catch_up::{CatchUpError, CaughtUp};
-use crate::store::damage::CheckReport;
-use crate::store::directory::{INDEX_DIRECTORY, act_as_owner, belongs_to_node, inspect_genesis, is_node_file_name};
-use crate::store::error::{LockError, is_read_only};
-use crate::store::failure::{Cause, Failure};
+use crate::store::damage::{Cause, Failure};
+use crate::store::directory::{
+    INDEX_DIRECTORY, act_as_owner, belongs_to_node, inspect_genesis, is_node_file_name, temporary,
+};
 use crate::store::flat::FlatError;
-use crate::store::problem::{Gap, Irreplaceable, Problem};
-use crate::store::records::OLD_VERSION;
-use crate::store::shadow::Shadow;
+use crate::store::index::records::OLD_VERSION;
+use crate::store::open::error::{LockError, is_read_only};
+use crate::store::open::problem::{Gap, Irreplaceable, Problem};
+use crate::store::open::shadow::Shadow;
+use crate::store::repair::catch_up::{CatchUpError, CaughtUp};
+use crate::store::repair::check::CheckReport;
+use crate::store::repair::validate::ValidationError;
 use crate::store::snapshot::{self, Head, SnapshotError};
-use crate::store::validate::ValidationError;
 use crate::store::{
-    Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig, temporary,
+    Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
 };
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its

@@ -31,7 +31,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use super::{NodeHandle, Stopped, WorkStamp};
 use crate::machine::task::{blocking, boxed};
 use crate::machine::{FEES_FILE, MEMPOOL_FILE, refusal_to_read};
-use crate::store::filters::Filters;
+use crate::store::flat::filters::Filters;
 use crate::store::{DELAY, Store};
 
 const INTERVAL: Duration = Duration::from_secs(5 * 60);

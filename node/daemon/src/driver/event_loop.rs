@@ -18,7 +18,7 @@ use super::state::Core;
 use super::storage::Storage;
 use super::warnings::Warnings;
 use crate::machine::clock;
-use crate::store::failure::Failure;
+use crate::store::damage::Failure;
 
 /// The loop reads the wall clock at least this often, because somebody may set it.
 const MAX_PAUSE: Duration = Duration::from_secs(1);

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use super::state::Core;
 use super::storage::Reply;
 use crate::network::PeerEvent;
-use crate::store::failure::Failure;
+use crate::store::damage::Failure;
 
 const CALLS_WAITING: usize = 1024;
 

@@ -13,7 +13,7 @@ use tally_wire::peer_address::Target;
 
 use super::storage::Storage;
 use crate::store::Store;
-use crate::store::failure::{Cause, Failure};
+use crate::store::damage::{Cause, Failure};
 use crate::store::flat::Kind;
 
 /// Checks the whole index if a reader has found a contradiction in it.

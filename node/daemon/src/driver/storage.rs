@@ -12,8 +12,8 @@ use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 use tokio::sync::oneshot;
 
 use crate::machine::save_addresses;
-use crate::store::failure::{Cause, Failure};
-use crate::store::index::NICENESS;
+use crate::store::damage::{Cause, Failure};
+use crate::store::index::engine::NICENESS;
 use crate::store::{DELAY, Store, StoreWriter};
 
 /// Entries of `refused.json`. A whole branch needs only one.

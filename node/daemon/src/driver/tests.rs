@@ -19,7 +19,7 @@ use super::background::restore;
 use super::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::clock;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
-use crate::store::failure::{Cause, Failure};
+use crate::store::damage::{Cause, Failure};
 use crate::store::{Store, StoreConfig};
 
 fn open(directory: &TempDir) -> Store {

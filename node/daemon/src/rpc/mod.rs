@@ -29,7 +29,7 @@ use crate::machine::task::{ThreadEnded, blocking, until_set};
 use crate::mining::{MinerStatus, Stratum};
 use crate::network::Transport;
 use crate::store::Store;
-use crate::store::query::QueryError;
+use crate::store::read::query::QueryError;
 
 pub use access::Guard;
 pub use methods::mining::Coinbases;

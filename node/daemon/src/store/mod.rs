@@ -10,39 +10,15 @@
 //! blocks that the index does not know yet, and never the other way round. The next start finds these blocks and
 //! connects them.
 
-mod buffer;
-pub mod catch_up;
-mod config;
-mod coverage;
 pub mod damage;
 pub mod directory;
-pub mod error;
-mod examine;
-pub mod failure;
-pub mod filters;
 pub mod flat;
-pub mod holdings;
 pub mod index;
-mod migrate;
-mod names;
 pub mod open;
-mod ownership;
-pub mod problem;
-pub mod prune;
-pub mod query;
-mod recent;
-pub mod records;
-mod recover;
-mod rows;
-pub mod scan;
-mod set_aside;
-pub mod shadow;
+pub mod read;
+pub mod repair;
 pub mod snapshot;
-pub mod takeover;
-pub mod temporary;
-mod tree;
-pub mod validate;
-mod writer;
+pub mod write;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -63,24 +39,27 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 
+use self::damage::Failure;
+use self::directory::{ownership, tree};
+use self::flat::filters::Filters;
+use self::flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
+use self::index::buffer::Buffers;
+use self::index::engine::{Engine, IndexStore, Range, Table, end_of};
+use self::index::records::{self, Content, Meta, TagKey};
+use self::read::holdings;
+use self::read::recent::RecentBlocks;
+use self::repair::check::DamageReports;
+use self::write::prune;
+use self::write::threads::Progress;
 use crate::machine::failpoint;
-use buffer::Buffers;
-use damage::DamageReports;
-use failure::Failure;
-use filters::Filters;
-use flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
-use index::{Engine, IndexStore, Range, Table, end_of};
-use recent::RecentBlocks;
-use records::{Content, Meta, TagKey};
-use writer::Progress;
 
-pub use config::StoreConfig;
-pub use damage::StoreWatch;
-pub use error::OpenError;
-pub use examine::Occasion;
-pub use open::{Decision, Inspection, LockedDirectory, Opened};
-pub use set_aside::SecondStore;
-pub use writer::{DELAY, StoreWriter};
+pub use self::open::config::StoreConfig;
+pub use self::open::error::OpenError;
+pub use self::open::examine::Occasion;
+pub use self::open::moves::set_aside::SecondStore;
+pub use self::open::{Decision, Inspection, LockedDirectory, Opened};
+pub use self::repair::check::StoreWatch;
+pub use self::write::threads::{DELAY, StoreWriter};
 
 pub type Result<T, E = StoreError> = std::result::Result<T, E>;
 

@@ -17,10 +17,10 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
 use tempfile::TempDir;
 
-use super::error::LockError;
 use super::flat::Kind;
-use super::index::{Engine, IndexBatch, Table};
-use super::problem::{Gap, Problem};
+use super::index::engine::{Engine, IndexBatch, Table};
+use super::open::error::LockError;
+use super::open::problem::{Gap, Problem};
 use super::{Decision, Inner, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
 
 /// A chain with its store on disk.

@@ -7,7 +7,7 @@ use std::process::Output;
 
 use serde_json::Value;
 use tally_node::machine::failpoint;
-use tally_node::store::index::Engine;
+use tally_node::store::index::engine::Engine;
 use tally_node_core::testing::params;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, program, stderr};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use tally_node::machine::failpoint;
-use tally_node::store::index::Engine;
+use tally_node::store::index::engine::Engine;
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::coins::CoinFigures;
 use tally_node_core::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges};

@@ -28,7 +28,7 @@ use tally_wire::peer_address::PeerAddress;
 
 use crate::network::AcceptPlaintext;
 use crate::network::quic::UseQuic;
-use crate::store::index::Engine;
+use crate::store::index::engine::Engine;
 
 /// The headings of the help. Only the options of [`LocationArgs`] have none.
 const HEADINGS: &Groups = &[

@@ -23,8 +23,8 @@ use tally_rpc::error::RpcError;
 use super::json_of;
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
-use crate::store::query::{QueryError, View};
-use crate::store::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
+use crate::store::index::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
+use crate::store::read::query::{QueryError, View};
 
 const MAX_ADDRESSES: usize = 1000;
 

@@ -31,7 +31,7 @@ use crate::driver::{ChainStatus, Core};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
 use crate::store::Store;
-use crate::store::records::SnapshotBase;
+use crate::store::index::records::SnapshotBase;
 
 pub(super) async fn getblockhash(context: &Context, arguments: &Arguments) -> Result<Value> {
     let height: Height = arguments.required("height")?;

@@ -20,7 +20,7 @@ use super::spenders::{
 use super::transactions::{Located, find};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, store_error};
-use crate::store::records::TransactionPlace;
+use crate::store::index::records::TransactionPlace;
 
 pub(super) async fn gettransactionfate(context: &Context, arguments: &Arguments) -> Result<Value> {
     let followed: Option<usize> = arguments.optional("n")?;

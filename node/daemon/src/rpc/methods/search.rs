@@ -17,7 +17,7 @@ use super::json_of;
 use super::spenders::{Lost, find_lost, not_found_within, read_some, removed, stale_blocks};
 use super::transactions::find;
 use crate::rpc::{Context, Result, store_error};
-use crate::store::scan::IdScan;
+use crate::store::read::scan::IdScan;
 
 /// Fewer digits are probably a word or a number.
 const MIN_DIGITS: usize = 4;

@@ -22,7 +22,7 @@ use super::json_of;
 use super::transactions::{Details, Located, find, place_of, spent_coins, transaction_info};
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
-use crate::store::records::TransactionPlace;
+use crate::store::index::records::TransactionPlace;
 
 /// Maximum number of history rows in the search for a spender.
 const ROWS_READ: usize = 2000;

@@ -33,7 +33,7 @@ use super::{arguments_of, json_of};
 use crate::driver::{Core, NodeHandle, Stopped};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, store_error, undecodable, unknown_block};
-use crate::store::records::fee;
+use crate::store::index::records::fee;
 
 pub(super) fn decoderawtransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
     let transaction = decode_transaction(&arguments.required::<String>("hexstring")?)?;

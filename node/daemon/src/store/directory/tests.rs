@@ -12,8 +12,8 @@ use tally_primitives::params::Params;
 use tempfile::TempDir;
 
 use super::{KEPT_NAMES, LockError, NAMES, belongs_to_node, left_open, lock_directory, protect, refuse_foreign_files};
-use crate::store::error::holder;
-use crate::store::shadow::Shadow;
+use crate::store::open::error::holder;
+use crate::store::open::shadow::Shadow;
 use crate::store::tests::{DiskChain, busy_chain, config, inspect};
 use crate::store::{Decision, OpenError, Store, StoreConfig};
 

@@ -6,9 +6,9 @@ use tempfile::TempDir;
 
 use super::{Gap, OpenError, Problem};
 use crate::store::Store;
-use crate::store::catch_up::CatchUpError;
-use crate::store::index::{Engine, IndexBatch, Table};
-use crate::store::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
+use crate::store::index::engine::{Engine, IndexBatch, Table};
+use crate::store::index::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
+use crate::store::repair::catch_up::CatchUpError;
 use crate::store::tests::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 
 #[test]

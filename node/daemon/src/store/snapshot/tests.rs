@@ -14,11 +14,10 @@ use tempfile::TempDir;
 use super::{
     COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADERS, Head, SnapshotError, coins_at, load, write,
 };
-use crate::store::Store;
-use crate::store::StoreConfig;
-use crate::store::index::{Engine, IndexBatch};
-use crate::store::problem::Gap;
+use crate::store::index::engine::{Engine, IndexBatch};
+use crate::store::open::problem::Gap;
 use crate::store::tests::{DiskChain, busy_chain, config, gap_of};
+use crate::store::{Store, StoreConfig};
 
 /// A store with the usual busy chain of 30 blocks, and room for more directories.
 struct Bench {

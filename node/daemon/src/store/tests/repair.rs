@@ -8,9 +8,10 @@ use tempfile::TempDir;
 
 use super::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 use crate::store::flat::Kind;
-use crate::store::index::{Engine, IndexBatch, Table};
-use crate::store::problem::Gap;
-use crate::store::{OpenError, Store, StoreConfig, records};
+use crate::store::index::engine::{Engine, IndexBatch, Table};
+use crate::store::index::records;
+use crate::store::open::problem::Gap;
+use crate::store::{OpenError, Store, StoreConfig};
 
 #[test]
 fn a_lost_index_is_rebuilt_from_block_files() {

@@ -14,9 +14,9 @@ use tally_primitives::units::{Amount, Height};
 
 use super::person::{self, PersonsWallet};
 use super::{App, Asked};
-use crate::store::holdings::Holdings;
-use crate::store::query::View;
-use crate::store::records::TransactionPlace;
+use crate::store::index::records::TransactionPlace;
+use crate::store::read::holdings::Holdings;
+use crate::store::read::query::View;
 use crate::web::parts::{self, Failure, Page, Paging, Result, sum};
 
 /// The node's thread copies at most this many unconfirmed transactions for one page.

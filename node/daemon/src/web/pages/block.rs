@@ -24,7 +24,7 @@ use super::{App, Asked, branch};
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
 use crate::rpc::methods::forks::standing_of;
-use crate::store::records::fee;
+use crate::store::index::records::fee;
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, MAX_TILES, Memo, Page, Paging, Piece, Pieces, Result};
 use header::Attempt;

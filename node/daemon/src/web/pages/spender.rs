@@ -10,7 +10,7 @@ use super::address::place_of;
 use crate::rpc::Context;
 use crate::rpc::methods::fate::{confirmed_at, locate};
 use crate::rpc::methods::spenders::{Search, Spender};
-use crate::store::records::TransactionPlace;
+use crate::store::index::records::TransactionPlace;
 use crate::web::parts::{self, Failure, Page, Result};
 
 /// Number of searches that one request for a spender makes, one after the other.

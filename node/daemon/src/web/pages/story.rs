@@ -13,7 +13,7 @@ use tally_primitives::transaction::Coin;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
-use crate::store::records::fee;
+use crate::store::index::records::fee;
 use crate::web::flow::{self as drawing, Row, Side};
 use crate::web::parts::{self, count};
 

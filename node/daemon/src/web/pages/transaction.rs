@@ -17,7 +17,7 @@ use super::witness::{Facts, WitnessReport};
 use super::{App, Asked, bytes};
 use crate::machine::task::blocking;
 use crate::rpc::methods::{fate, fees};
-use crate::store::records::fee;
+use crate::store::index::records::fee;
 use crate::web::parts::{self, Failure, Memo, Page, Paging, Result};
 
 const ROWS: usize = 20;

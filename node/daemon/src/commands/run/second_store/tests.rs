@@ -3,7 +3,7 @@ use tally_primitives::hash::{BlockHash, SetDigest};
 use tally_primitives::units::Height;
 
 use super::is_on_chain;
-use crate::store::records::SnapshotBase;
+use crate::store::index::records::SnapshotBase;
 
 fn base(block: BlockHash, height: u32) -> SnapshotBase {
     SnapshotBase { block, height: Height::new(height), digest: SetDigest::from_bytes([0; 32]) }

@@ -1,0 +1,4 @@
+//! Changes that move several files.
+
+pub mod set_aside;
+pub mod takeover;

@@ -1,0 +1,5 @@
+//! Writing.
+
+pub mod prune;
+mod rows;
+pub mod threads;
