@@ -19,7 +19,8 @@ use super::config::settings::LocationArgs;
 use super::{print, print_text};
 use crate::machine::{CommandError, Result, clock, random_bytes};
 use crate::rpc::access::accounts::Account;
-use crate::store::directory::{act_as_owner, belongs_to_node};
+use crate::store::directory::permissions::act_as_owner;
+use crate::store::open::identity::belongs_to_node;
 
 const USER_EXAMPLES: &str = "\
 Examples:

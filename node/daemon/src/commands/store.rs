@@ -21,12 +21,12 @@ use super::config::settings::{LocationArgs, StoreArgs};
 use super::{Bar, print_json, print_text, start_for_command};
 use crate::machine::{self, CommandError, Result, clock};
 use crate::store::damage::{Cause, Failure};
-use crate::store::directory::{
-    INDEX_DIRECTORY, act_as_owner, belongs_to_node, inspect_genesis, is_node_file_name, temporary,
-};
+use crate::store::directory::lock::{LockError, is_read_only};
+use crate::store::directory::permissions::act_as_owner;
+use crate::store::directory::{INDEX_DIRECTORY, is_node_file_name, temporary};
 use crate::store::flat::FlatError;
 use crate::store::index::records::OLD_VERSION;
-use crate::store::open::error::{LockError, is_read_only};
+use crate::store::open::identity::{belongs_to_node, inspect_genesis};
 use crate::store::open::problem::{Gap, Irreplaceable, Problem};
 use crate::store::open::shadow::Shadow;
 use crate::store::repair::catch_up::{CatchUpError, CaughtUp};

@@ -17,9 +17,9 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
 use tempfile::TempDir;
 
+use super::directory::lock::LockError;
 use super::flat::Kind;
 use super::index::engine::{Engine, IndexBatch, Table};
-use super::open::error::LockError;
 use super::open::problem::{Gap, Problem};
 use super::{Decision, Inner, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
 

@@ -47,7 +47,7 @@ use crate::network::proxy::Proxy;
 use crate::network::quic::UseQuic;
 use crate::rpc::access::accounts::{Account, AccountError};
 use crate::store::StoreConfig;
-use crate::store::directory::genesis_in;
+use crate::store::open::identity::genesis_in;
 use file::ConfigFile;
 use settings::{LocationArgs, RunArgs, Settings, StoreArgs};
 

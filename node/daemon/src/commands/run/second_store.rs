@@ -36,11 +36,10 @@ use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 use crate::store::damage::Failure;
-use crate::store::directory::{
-    BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY, lock_directory, read_if_there, remove_if_there,
-};
+use crate::store::directory::lock::{LockError, lock_directory};
+use crate::store::directory::{BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY};
 use crate::store::index::records::SnapshotBase;
-use crate::store::open::error::LockError;
+use crate::store::open::closed_store::{read_if_there, remove_if_there};
 use crate::store::open::moves::takeover::{VERDICT_FILE, require_readable, second_store};
 use crate::store::open::problem::{Gap, Problem};
 use crate::store::snapshot::{SnapshotError, coins_at};

@@ -43,7 +43,8 @@ use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
 use crate::store::damage::{Cause, Failure};
-use crate::store::directory::{act_as_owner, check_password_file, protect, refuse_foreign_files};
+use crate::store::directory::permissions::{act_as_owner, check_password_file, protect};
+use crate::store::open::identity::refuse_foreign_files;
 use crate::store::{LockedDirectory, Occasion, Store, StoreWatch};
 
 /// What stays the same from run to run.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use super::{REFUSED, kept_by_systemd};
 use crate::machine::CommandError;
 use crate::store::OpenError;
-use crate::store::open::error::LockError;
+use crate::store::directory::lock::LockError;
 
 #[test]
 fn a_drive_without_locks_is_not_full() {

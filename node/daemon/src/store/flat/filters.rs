@@ -18,7 +18,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tally_process::system::FileExt;
 
-pub const DIRECTORY: &str = "filters";
+use crate::store::directory::FILTERS_DIRECTORY;
 
 /// A record has the block's hash, the filter's hash and header, the end of the filter in its file, and a crc32c over
 /// these and the height.
@@ -40,7 +40,7 @@ struct State {
 impl Filters {
     /// Opens the files, or makes new ones. Incomplete entries at the end are removed.
     pub fn open(data_dir: &Path) -> io::Result<Filters> {
-        let directory = data_dir.join(DIRECTORY);
+        let directory = data_dir.join(FILTERS_DIRECTORY);
         std::fs::create_dir_all(&directory)?;
         let open = |name: &str| {
             OpenOptions::new().read(true).write(true).create(true).truncate(false).open(directory.join(name))

@@ -4,7 +4,8 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tempfile::TempDir;
 
-use super::{FlatError, FlatFiles, Found, Kind, MAX_PAYLOAD_SIZE, Place, Position, RECORD_HEADER_SIZE, ScanReport};
+use super::search::ScanReport;
+use super::{FlatError, FlatFiles, Found, Kind, MAX_PAYLOAD_SIZE, Place, Position, RECORD_HEADER_SIZE};
 
 fn hash(number: u8) -> BlockHash {
     BlockHash::from_bytes([number; 32])

@@ -8,10 +8,11 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 
+use super::closed_store::{flat_files, has_blocks, has_run, is_pruned};
 use super::config::StoreConfig;
 use super::problem::{Gap, Problem};
-use crate::store::directory::{BLOCKS_DIRECTORY, SECOND_DIRECTORY, flat_files, has_blocks, has_run, is_pruned};
-use crate::store::flat::{FlatError, FlatFiles, Found, Kind, filters};
+use crate::store::directory::{BLOCKS_DIRECTORY, FILTERS_DIRECTORY, SECOND_DIRECTORY};
+use crate::store::flat::{FlatError, FlatFiles, Found, Kind};
 use crate::store::{Result, Store, damaged};
 
 /// A quick test that is false for pruned stores, and for those that began with a snapshot.
@@ -207,7 +208,7 @@ impl StoredBlocks {
             return false;
         }
 
-        let was_full_node = has_run(config) && config.directory.join(filters::DIRECTORY).exists();
+        let was_full_node = has_run(config) && config.directory.join(FILTERS_DIRECTORY).exists();
         let has_no_other_coins = was_full_node || matches!(problem, Problem::Unfinished(_));
         let has_second_store = config.directory.join(SECOND_DIRECTORY).exists();
         !config.is_second && (!has_no_other_coins || has_second_store || !self.orphans.is_empty())

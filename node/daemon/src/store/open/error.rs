@@ -1,13 +1,13 @@
 //! Why a data directory cannot be used.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use tally_node_core::chain::store::StoreError;
 use tally_primitives::hash::BlockHash;
-use tally_process::files;
 
 use super::problem::Irreplaceable;
+use crate::store::directory::lock::LockError;
 use crate::store::flat::FlatError;
 use crate::store::index::engine::{Engine, IndexError};
 use crate::store::index::records::INDEX_VERSION;
@@ -83,46 +83,6 @@ impl From<FlatError> for StoreError {
             }
             FlatError::TooLong { .. } => Self::Io { action: "append a record".to_owned(), reason: error.to_string() },
             FlatError::Damaged { .. } => Self::Damaged { what: error.to_string() },
-        }
-    }
-}
-
-#[derive(Debug, thiserror::Error)]
-pub enum LockError {
-    #[error("the data directory {} is in use by {}", directory.display(), holder(*pid))]
-    InUse { directory: PathBuf, pid: Option<u32> },
-    /// The directory is on a read-only disk, or belongs to somebody else.
-    #[error("the data directory {} cannot be written: {source}", directory.display())]
-    NotWritable { directory: PathBuf, source: io::Error },
-    /// The drive has no file locks.
-    #[error("cannot lock the data directory {}: {source}", directory.display())]
-    NoLocks { directory: PathBuf, source: io::Error },
-    #[error("cannot use the lock file of the data directory {}: {source}", directory.display())]
-    Io { directory: PathBuf, source: io::Error },
-}
-
-/// Containers count their processes on their own. So the id may belong to somebody else here: on a machine, 1 is never a
-/// node, and this process is not the holder.
-pub(in crate::store) fn holder(pid: Option<u32>) -> String {
-    match pid.filter(|pid| ![1, std::process::id()].contains(pid)) {
-        Some(pid) => format!("process {pid}"),
-        None => "another process, perhaps in a container".to_owned(),
-    }
-}
-
-/// Whether the system lets this process only read.
-pub fn is_read_only(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem)
-}
-
-impl LockError {
-    pub(in crate::store) fn of(directory: &Path, error: files::LockError) -> Self {
-        let directory = directory.to_owned();
-        match error {
-            files::LockError::Held { pid } => Self::InUse { directory, pid },
-            files::LockError::Unsupported(source) => Self::NoLocks { directory, source },
-            files::LockError::Open(source) if is_read_only(&source) => Self::NotWritable { directory, source },
-            files::LockError::Open(source) => Self::Io { directory, source },
         }
     }
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use tally_node_core::chain::store::StoreError;
 use tally_process::files::FileLock;
 
+use super::closed_store::{engine_of_index, read_if_there, refuse_obstacles};
 use super::config::StoreConfig;
 use super::coverage::has_first_block;
 use super::error::OpenError;
 use super::problem::Problem;
 use crate::store::directory::names::fjall::JOURNAL;
-use crate::store::directory::{INDEX_DIRECTORY, REBUILD_FILE, engine_of_index, read_if_there, refuse_obstacles, tree};
+use crate::store::directory::{INDEX_DIRECTORY, REBUILD_FILE, tree};
 use crate::store::index::engine::{Engine, IndexStore, Table};
 use crate::store::index::records::{self, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, Rebuilding, TagKey, Version};
 use crate::store::{Result, Store, damaged};

@@ -3,10 +3,12 @@
 //! `examine` finds what is wrong with the index, and `coverage` what the block files lack. Both only read. From their
 //! results [`decide`] chooses whether to open the store, to rebuild its index, or to stop. Writing begins after that.
 
+pub mod closed_store;
 pub mod config;
 mod coverage;
 pub mod error;
 pub mod examine;
+pub mod identity;
 mod migrate;
 pub mod moves;
 pub mod problem;
@@ -19,6 +21,7 @@ use std::sync::Arc;
 use tally_node_core::chain::store::StoreError;
 use tally_process::files::{FileLock, Readers, replace};
 
+use self::closed_store::{delete_index, engine_of_index, has_run, refuse_obstacles, remove_if_there, wanted_engine};
 use self::config::StoreConfig;
 use self::coverage::{find_gap, find_gap_after_takeover};
 use self::error::OpenError;
@@ -27,11 +30,8 @@ use self::migrate::Progress;
 use self::moves::set_aside::{self, SecondStore};
 use self::moves::takeover;
 use self::problem::{Gap, Irreplaceable, Problem};
-use super::directory::{
-    self, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, delete_index, engine_of_index, has_run, refuse_obstacles,
-    remove_if_there, tree, wanted_engine,
-};
-use super::flat::ScanReport;
+use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, tree};
+use super::flat::search::ScanReport;
 use super::index::engine::{AfterTrial, Engine, IndexBatch, MemoryIndex, strays};
 use super::index::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
 use super::{Store, hit};
@@ -102,9 +102,9 @@ pub struct LockedDirectory<'a> {
 impl<'a> LockedDirectory<'a> {
     /// Takes the lock, and finishes what an earlier process has decided and begun. Until then files may be missing.
     pub fn lock(config: &'a StoreConfig) -> Result<Self> {
-        let lock = Arc::new(directory::lock_own(config)?);
+        let lock = Arc::new(identity::lock_own(config)?);
         set_aside::finish(config)?;
-        directory::require_directories(&config.directory)?;
+        identity::require_directories(&config.directory)?;
         takeover::finish(config)?;
         migrate::finish(&config.directory)?;
         Ok(Self { config, lock })
@@ -122,7 +122,7 @@ impl<'a> LockedDirectory<'a> {
 
     /// Begins a store in a directory that has none any more.
     pub(super) fn open_new(&self, engine: Engine) -> Result<Opened> {
-        directory::complete(self.config)?;
+        identity::complete(self.config)?;
         self.begin(Engines { old: None, new: engine })
     }
 
@@ -264,14 +264,14 @@ impl Inspection<'_> {
     fn close_for_new_index(self) -> Result<Engines> {
         let old = self.findings.engine;
         let new = self.directory.choose_engine(old)?;
-        directory::complete(self.directory.config)?;
+        identity::complete(self.directory.config)?;
         Ok(Engines { old, new })
     }
 
     fn keep_index(self, loss: Option<&Problem>, progress: Progress<'_>) -> Result<Opened> {
         let Self { directory, findings, .. } = self;
         let engine = directory.choose_engine(findings.engine)?;
-        directory::complete(directory.config)?;
+        identity::complete(directory.config)?;
 
         let mut examined = findings.store;
         match twice_if_damaged(|| directory.resume(engine, examined.take(), loss, progress)) {
@@ -307,7 +307,7 @@ impl Store {
     /// Opens a store whose index is in memory, for tests. The flat files are in `config.directory`.
     pub fn open_with_memory_index(config: &StoreConfig) -> Result<Self> {
         let LockedDirectory { lock, .. } = LockedDirectory::lock(config)?;
-        directory::complete(config)?;
+        identity::complete(config)?;
 
         let meta = new_meta(config, Rebuilding::No);
         Ok(Self::assemble(config, Box::new(MemoryIndex::default()), TagKey::random()?, &lock, meta))
@@ -316,7 +316,7 @@ impl Store {
     /// Sets the store aside, whatever its state, and makes an empty one with the same engine. Returns the directory of
     /// the old store.
     pub fn start_from_scratch(config: &StoreConfig, second: SecondStore) -> Result<PathBuf> {
-        let locked = LockedDirectory { config, lock: Arc::new(directory::lock_own(config)?) };
+        let locked = LockedDirectory { config, lock: Arc::new(identity::lock_own(config)?) };
         let engine = locked.choose_engine(engine_of_index(config)?)?;
 
         let kept = set_aside::set_aside(config, second)?;

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use tally_process::files::FileLock;
 use tally_process::system::can_write;
 
+use super::closed_store::{engine_of_index, flat_files};
 use super::config::StoreConfig;
 use super::error::OpenError;
+use crate::store::directory::lock::share_lock;
 use crate::store::directory::ownership::{Maker, index_entries};
 use crate::store::directory::temporary::TemporaryDirectory;
 use crate::store::directory::tree::{copy_entries, copy_file};
-use crate::store::directory::{
-    BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, engine_of_index, flat_files, share_lock,
-};
+use crate::store::directory::{BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE};
 use crate::store::flat::Kind;
 use crate::store::index::engine::fjall::is_table;
 
@@ -74,3 +74,6 @@ fn newest_files(config: &StoreConfig) -> Result<Vec<PathBuf>, OpenError> {
     }
     Ok(newest)
 }
+
+#[cfg(test)]
+mod tests;

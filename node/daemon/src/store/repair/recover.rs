@@ -8,7 +8,8 @@ use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-use crate::store::flat::{Found, Kind, ScanReport};
+use crate::store::flat::search::ScanReport;
+use crate::store::flat::{Found, Kind};
 use crate::store::index::engine::{IndexBatch, Table};
 use crate::store::index::records::{self, Meta, Rebuilding};
 use crate::store::{Inner, Result, Store, hit};

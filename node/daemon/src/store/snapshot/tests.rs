@@ -11,9 +11,8 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 use tempfile::TempDir;
 
-use super::{
-    COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADERS, Head, SnapshotError, coins_at, load, write,
-};
+use super::chunks::{COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADERS};
+use super::{Head, SnapshotError, coins_at, load, write};
 use crate::store::index::engine::{Engine, IndexBatch};
 use crate::store::open::problem::Gap;
 use crate::store::tests::{DiskChain, busy_chain, config, gap_of};

@@ -8,7 +8,7 @@ use tally_primitives::hash::{BlockHash, FilterHeader};
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
-use super::{DIRECTORY, Filters, RECORD_BYTES};
+use super::{FILTERS_DIRECTORY, Filters, RECORD_BYTES};
 
 fn block(number: u8) -> (BlockHash, BlockFilter) {
     let hash = BlockHash::from_bytes([number; 32]);
@@ -73,7 +73,7 @@ fn a_reorganisation_replaces_the_end() {
 fn a_cut_file_only_loses_its_end() {
     for (name, step) in [("records", 37), ("filters", 5)] {
         let (directory, records) = filled(9);
-        let path = directory.path().join(DIRECTORY).join(name);
+        let path = directory.path().join(FILTERS_DIRECTORY).join(name);
         let whole = fs::read(&path).unwrap();
         for length in (0..whole.len()).step_by(step) {
             fs::write(&path, &whole[..length]).unwrap();
@@ -90,7 +90,7 @@ fn a_cut_file_only_loses_its_end() {
 #[test]
 fn filters_after_a_flipped_bit_are_made_again() {
     let (directory, records) = filled(9);
-    let path = directory.path().join(DIRECTORY).join("records");
+    let path = directory.path().join(FILTERS_DIRECTORY).join("records");
     let mut bytes = fs::read(&path).unwrap();
     bytes[3 * RECORD_BYTES + 50] ^= 4;
     fs::write(&path, &bytes).unwrap();
@@ -99,7 +99,7 @@ fn filters_after_a_flipped_bit_are_made_again() {
     assert_eq!(filters.next_height(), Height::new(3));
 
     let (directory, _) = filled(9);
-    let path = directory.path().join(DIRECTORY).join("filters");
+    let path = directory.path().join(FILTERS_DIRECTORY).join("filters");
     let mut bytes = fs::read(&path).unwrap();
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&path, &bytes).unwrap();

@@ -14,9 +14,10 @@ use tally_process::system::{can_write, free_bytes, mount_point};
 use crate::store::directory::ownership::{Maker, index_entries};
 use crate::store::directory::{
     BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, SECOND_DIRECTORY, SET_ASIDE_DIRECTORY,
-    engine_of_index, tree,
+    tree,
 };
 use crate::store::index::engine::Engine;
+use crate::store::open::closed_store::engine_of_index;
 use crate::store::open::config::StoreConfig;
 use crate::store::open::error::OpenError;
 

@@ -15,11 +15,10 @@ use tally_process::files::{Readers, create_directory, remove_if_there, replace, 
 
 use super::set_aside::{SecondStore, set_aside};
 use crate::store::directory::ownership::Maker;
-use crate::store::directory::{
-    BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, delete_index, flat_files, refuse_obstacles, tree,
-};
+use crate::store::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, SECOND_DIRECTORY, tree};
 use crate::store::flat::Kind;
 use crate::store::index::engine::{Engine, strays};
+use crate::store::open::closed_store::{delete_index, flat_files, refuse_obstacles};
 use crate::store::open::config::StoreConfig;
 use crate::store::open::error::OpenError;
 

@@ -9,8 +9,8 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::KEPT_BLOCKS;
-use crate::store::directory::is_pruned;
 use crate::store::flat::Kind;
+use crate::store::open::closed_store::is_pruned;
 use crate::store::open::problem::Gap;
 use crate::store::tests::{DiskChain, config, gap_of};
 use crate::store::{Opened, SecondStore, Store, StoreConfig};
