@@ -29,9 +29,7 @@ use crate::store::index::records::OLD_VERSION;
 use crate::store::open::identity::{belongs_to_node, inspect_genesis};
 use crate::store::open::problem::{Gap, Irreplaceable, Problem};
 use crate::store::open::shadow::Shadow;
-use crate::store::repair::catch_up::{CatchUpError, CaughtUp};
-use crate::store::repair::check::CheckReport;
-use crate::store::repair::validate::ValidationError;
+use crate::store::repair::{self, CatchUpError, CaughtUp, CheckReport, ValidationError};
 use crate::store::snapshot::{self, Head, SnapshotError};
 use crate::store::{
     Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
@@ -59,7 +57,7 @@ pub fn open_store_to_run(
         tracing::info!(height = tip.height.get(), blocks, unusable, "the index is rebuilt");
     }
 
-    if let missing @ [(lowest, _), ..] = opened.store.missing_blocks()?.as_slice() {
+    if let missing @ [(lowest, _), ..] = repair::missing_blocks(&opened.store)?.as_slice() {
         tracing::warn!(count = missing.len(), lowest = lowest.get(), "blocks are missing; asking peers for them");
     }
     Ok(opened.store)
@@ -104,13 +102,13 @@ pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasio
 }
 
 pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<CaughtUp> {
-    let outcome = store.catch_up(&location.params, |done, total| {
+    let outcome = repair::catch_up(store, &location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         if go_on() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     bar.clear();
     outcome.map_err(|error| match error {
-        CatchUpError::Chain(ChainError::Store(error)) => match store.explain(error) {
+        CatchUpError::Chain(ChainError::Store(error)) => match store.damage().explain(error) {
             failure @ Failure { cause: Cause::Refused, .. } => refused(failure),
             failure => {
                 CommandError::failure(failure).with_hint("try again; `node check` shows whether the index is sound")
@@ -439,7 +437,7 @@ fn problem_before_opening(inspection: &Inspection<'_>) -> Result<Option<Checked>
 }
 
 fn check_files(store: &Store, report: CheckReport, bar: &Bar) -> Result<Checked> {
-    match store.check_bodies(|done, total| bar.set("checking", done, total)) {
+    match repair::check_bodies(store, |done, total| bar.set("checking", done, total)) {
         Ok(bodies) => succeeded(store, report, bodies, None),
         Err(error @ StoreError::Io { .. }) => Err(error.into()),
         Err(error) => Ok(failed(error.to_string())),
@@ -456,8 +454,8 @@ fn check_rules(
 ) -> Result<Checked> {
     let progress = |done: u64, total: u64| bar.set("checking the rules", done, total);
     let verdict = match refused_block {
-        Some(last) => store.validate_up_to(last, &location.params, progress),
-        None => store.validate(&location.params, progress),
+        Some(last) => repair::validate_up_to(store, last, &location.params, progress),
+        None => repair::validate(store, &location.params, progress),
     };
     let error = match verdict {
         Ok(tip) => return Ok(Checked { valid_height: Some(tip), ..outcome }),
@@ -494,33 +492,35 @@ struct SoundIndex {
 /// What is in the index, or what is wrong with it. First connects the blocks that are stored but not connected, as the
 /// next start would do.
 fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundIndex, Failure> {
-    let caught_up = store.catch_up(&location.params, |done, total| {
+    let caught_up = repair::catch_up(store, &location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         ControlFlow::Continue(())
     });
 
     // A broken rule is not damage, whether the node was stopped or killed.
     let refused_block = match caught_up {
-        Err(CatchUpError::Chain(error)) => Some(error.block_no_longer_valid().ok_or_else(|| store.explain(error))?),
+        Err(CatchUpError::Chain(error)) => {
+            Some(error.block_no_longer_valid().ok_or_else(|| store.damage().explain(error))?)
+        }
         Ok(_) | Err(CatchUpError::Stopped) => None,
     };
 
-    let report = store.check_index().map_err(|error| store.explain(error))?;
+    let report = repair::check_index(store).map_err(|error| store.damage().explain(error))?;
     Ok(SoundIndex { report, refused_block })
 }
 
 /// The index is sound. Damaged records of the block files are dropped: the node downloads these blocks again.
 fn repair_files(store: &Store, report: CheckReport, problem: Option<String>, bar: &Bar) -> Result<Checked> {
-    let read = store.drop_damaged(|done, total| bar.set("checking", done, total));
-    let (bodies, lost) = read.map_err(CommandError::failure)?;
-    let lost = lost.first().map(|first| {
-        let count = lost.len();
+    let read = repair::drop_damaged(store, |done, total| bar.set("checking", done, total));
+    let dropped = read.map_err(CommandError::failure)?;
+    let lost = dropped.errors.first().map(|first| {
+        let count = dropped.errors.len();
         format!(
             "damaged blocks and undo: {count}, which the node downloads again after its next start; the first: {first}"
         )
     });
     let problems: Vec<String> = problem.into_iter().chain(lost).collect();
-    succeeded(store, report, bodies, (!problems.is_empty()).then(|| problems.join("; ")))
+    succeeded(store, report, dropped.sound, (!problems.is_empty()).then(|| problems.join("; ")))
 }
 
 fn succeeded(store: &Store, report: CheckReport, bodies: u64, problem: Option<String>) -> Result<Checked> {
@@ -532,7 +532,7 @@ fn succeeded(store: &Store, report: CheckReport, bodies: u64, problem: Option<St
         coins: report.coins,
         headers: report.headers,
         bodies,
-        missing: store.missing_blocks().map_err(CommandError::failure)?.len(),
+        missing: repair::missing_blocks(store).map_err(CommandError::failure)?.len(),
         ..Checked::default()
     })
 }

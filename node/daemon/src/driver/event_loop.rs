@@ -42,7 +42,7 @@ impl EventLoop {
     pub async fn run(mut self) -> Result<(), DriverError> {
         let result = self.run_until_stopped().await;
         result.map_err(|seen| DriverError::Halted {
-            failure: self.storage.store().explain(seen),
+            failure: self.storage.store().damage().explain(seen),
             state: VolatileState::of(&self.core.node),
         })
     }
@@ -209,14 +209,14 @@ impl EventLoop {
     fn repair_store(&mut self, now: Timestamp) -> Result<(), Failure> {
         repair::check_suspect_index(self.storage.store())?;
 
-        let damaged = self.storage.store().take_damaged();
+        let damaged = self.storage.store().damage().take_lost();
         if !damaged.is_empty() {
             // Any commit saves the list of lost records, and an idle node makes none.
             self.storage.commit(ChangeSet::default())?;
         }
 
-        for (kind, hash) in damaged {
-            repair::replace_record(&mut self.core.node, &self.storage, now, kind, &hash)?;
+        for record in damaged {
+            repair::replace_record(&mut self.core.node, &self.storage, now, record)?;
             self.pump()?;
         }
 

@@ -14,25 +14,26 @@ use tally_wire::peer_address::Target;
 use super::storage::Storage;
 use crate::store::Store;
 use crate::store::damage::{Cause, Failure};
-use crate::store::flat::Kind;
+use crate::store::flat::{Kind, RecordId};
+use crate::store::repair::{check_index, undo_made_again};
 
 /// Checks the whole index if a reader has found a contradiction in it.
 pub(super) fn check_suspect_index(store: &Store) -> Result<(), Failure> {
-    let Some(what) = store.take_suspicion() else { return Ok(()) };
+    let Some(what) = store.damage().take_suspicion() else { return Ok(()) };
 
     // The check needs an index that has everything and does not change. A store that has failed reports that itself.
     if !store.settle() {
         return Ok(());
     }
-    if let Err(error) = store.check_index() {
-        return match store.explain(error) {
+    if let Err(error) = check_index(store) {
+        return match store.damage().explain(error) {
             // The index may be sound, and the next reader reports it again.
             Failure { cause: Cause::Refused, .. } => Ok(()),
             failure => Err(failure),
         };
     }
 
-    store.forget_failed_reads();
+    store.damage().forget_failed_reads();
     tracing::error!(what, "a reader found a mistake in the index, but a check of the whole index finds none");
     Ok(())
 }
@@ -42,12 +43,11 @@ pub(super) fn replace_record(
     node: &mut Node,
     storage: &Storage,
     now: Timestamp,
-    kind: Kind,
-    hash: &BlockHash,
+    record: RecordId,
 ) -> Result<(), Failure> {
-    match kind {
-        Kind::Block => node.body_lost(now, hash),
-        Kind::Undo => restore_undo(storage, hash)?,
+    match record.kind {
+        Kind::Block => node.body_lost(now, &record.hash),
+        Kind::Undo => restore_undo(storage, &record.hash)?,
     }
     Ok(())
 }
@@ -57,7 +57,7 @@ fn restore_undo(storage: &Storage, hash: &BlockHash) -> Result<(), Failure> {
     store.settle();
 
     // The node can continue without the undo data until it disconnects the block: see `BlockedReorgWatch`.
-    let Some(changes) = store.undo_made_again(hash)? else { return Ok(()) };
+    let Some(changes) = undo_made_again(store, hash)? else { return Ok(()) };
 
     tracing::info!(%hash, "damaged undo data are repaired");
     storage.commit(changes)
@@ -125,7 +125,7 @@ fn has_whole_better_chain(chain: &Chain, store: &Store, reorg: &BlockedReorg) ->
 fn describe_loss(chain: &Chain, store: &Store, reorg: &BlockedReorg) -> Failure {
     let Position { hash, height } = reorg.block;
     let kind = if chain.is_lost(&hash) { Kind::Block } else { Kind::Undo };
-    let file = store.file_of(kind, &hash);
+    let file = store.file_of(RecordId { kind, hash });
 
     let reason = format!(
         "{} has lost its record of block {hash} at height {height}, which the node must disconnect to follow a better chain",

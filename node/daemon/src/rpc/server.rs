@@ -476,7 +476,7 @@ fn conclude(
     if let Err(error) = &result {
         tracing::debug!(method = request.method, %error, "RPC refused");
         if reports_damage(error) {
-            context.store.suspect(&error.message);
+            context.store.damage().suspect(&error.message);
         }
     }
     request.answer(result)

@@ -1,15 +1,125 @@
-//! Why an open store has failed.
+//! What has been found wrong with an open store.
 //!
-//! An error reaches the driver through the core, which only tells damage from a refusal. So the store itself keeps the
-//! cause of its first failure. `StoreError` belongs to a stable library, and cannot gain a variant for it.
+//! Appending, flushing and reading repair nothing. They note what they see in the [`DamageLog`], on whichever thread
+//! they run. The driver takes the reports after every step, and starts the repair.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Mutex;
 
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::node::HaltCause;
 use tally_primitives::sync::lock;
 
-use super::index::engine::IndexError;
-use super::{Inner, Store};
+use super::flat::{Kind, RecordId};
+use crate::machine::failpoint;
+
+pub type Result<T, E = StoreError> = std::result::Result<T, E>;
+
+/// The error for stored data that contradict each other.
+pub(super) fn damaged(what: &str) -> StoreError {
+    StoreError::Damaged { what: what.to_owned() }
+}
+
+/// A point at which a test can end the process.
+pub(super) fn hit(point: &'static str) -> Result<()> {
+    failpoint::hit(point).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => StoreError::Damaged { what: format!("a test's damage at {point}") },
+        _ => StoreError::Io { action: format!("pass {point}"), reason: error.to_string() },
+    })
+}
+
+#[derive(Default)]
+pub struct DamageLog(Mutex<Reports>);
+
+#[derive(Default)]
+struct Reports {
+    /// Damaged blocks and undo data. They count as missing, and are appended again when they come back.
+    lost: BTreeSet<RecordId>,
+    /// Lost records that the driver has not taken yet.
+    for_driver: Vec<RecordId>,
+    /// Lost records that the index does not list yet.
+    unsaved: Vec<RecordId>,
+    suspicion: Option<String>,
+    first_failure: Option<Failure>,
+}
+
+/// Records of the flat files.
+impl DamageLog {
+    pub(super) fn note_lost(&self, record: RecordId) {
+        let mut reports = lock(&self.0);
+        if reports.lost.insert(record) {
+            reports.for_driver.push(record);
+            reports.unsaved.push(record);
+        }
+    }
+
+    pub(super) fn note_appended(&self, records: impl Iterator<Item = RecordId>) {
+        let reports = &mut *lock(&self.0);
+
+        let mut has_restored_block = false;
+        for record in records {
+            has_restored_block |= reports.lost.remove(&record) && record.kind == Kind::Block;
+        }
+
+        // Undo data are made from blocks, so they get another try when all blocks are back.
+        if has_restored_block && reports.lost.iter().all(|record| record.kind == Kind::Undo) {
+            reports.for_driver.extend(&reports.lost);
+        }
+    }
+
+    pub(super) fn is_lost(&self, record: RecordId) -> bool {
+        lock(&self.0).lost.contains(&record)
+    }
+
+    pub(super) fn lost(&self) -> BTreeSet<RecordId> {
+        lock(&self.0).lost.clone()
+    }
+
+    /// The records that the driver must replace, since the last call.
+    pub fn take_lost(&self) -> Vec<RecordId> {
+        std::mem::take(&mut lock(&self.0).for_driver)
+    }
+
+    /// The records that the next commit must list, so that their repair continues after a restart.
+    pub(super) fn take_unsaved(&self) -> Vec<RecordId> {
+        std::mem::take(&mut lock(&self.0).unsaved)
+    }
+}
+
+/// The index.
+impl DamageLog {
+    /// Reports a contradiction. The driver then checks the whole index, and has it rebuilt if it is damaged.
+    pub fn suspect(&self, what: &str) {
+        lock(&self.0).suspicion.get_or_insert_with(|| what.to_owned());
+    }
+
+    /// The first report of a contradiction since the last call.
+    pub fn take_suspicion(&self) -> Option<String> {
+        lock(&self.0).suspicion.take()
+    }
+}
+
+/// Failures. An error reaches the driver through the core, which only tells damage from a refusal. `StoreError` belongs
+/// to a stable library, and cannot gain variants. So the log keeps the cause of the first failure.
+impl DamageLog {
+    pub(super) fn note_failure(&self, failure: Failure) {
+        lock(&self.0).first_failure.get_or_insert(failure);
+    }
+
+    /// The failure behind the one that a caller has seen.
+    pub fn explain(&self, seen: impl Into<Failure>) -> Failure {
+        let seen = seen.into();
+        let first = lock(&self.0).first_failure.clone();
+        first.filter(|_| seen.cause != Cause::ReorgTooDeep).unwrap_or(seen)
+    }
+
+    /// After a check has found no damage, an earlier failed read explains nothing.
+    pub fn forget_failed_reads(&self) {
+        lock(&self.0).first_failure.take_if(|failure| failure.cause == Cause::Unexplained);
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
@@ -57,33 +167,5 @@ impl From<ChainError> for Failure {
 impl From<StoreError> for Failure {
     fn from(error: StoreError) -> Self {
         ChainError::Store(error).into()
-    }
-}
-
-impl Store {
-    /// The failure behind the one that a caller has seen.
-    pub fn explain(&self, seen: impl Into<Failure>) -> Failure {
-        let seen = seen.into();
-        let first = lock(&self.inner.first_failure).clone();
-        first.filter(|_| seen.cause != Cause::ReorgTooDeep).unwrap_or(seen)
-    }
-
-    /// After a check has found no damage, an earlier failed read explains nothing.
-    pub fn forget_failed_reads(&self) {
-        lock(&self.inner.first_failure).take_if(|failure| failure.cause == Cause::Unexplained);
-    }
-}
-
-impl Inner {
-    pub(super) fn note_failure(&self, failure: Failure) {
-        lock(&self.first_failure).get_or_insert(failure);
-    }
-
-    /// Every error of the open engine passes here.
-    pub(super) fn engine_failed(&self, error: IndexError) -> StoreError {
-        if matches!(error, IndexError::Unexplained { .. }) {
-            self.note_failure(Failure { cause: Cause::Unexplained, reason: error.to_string() });
-        }
-        error.into()
     }
 }

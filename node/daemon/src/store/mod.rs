@@ -1,14 +1,48 @@
 //! The store on disk: flat files of blocks, and an index that is derived from them.
 //!
-//! A reader may begin with what is written where (`directory`, `flat`, `records`), and follow a change to the disk in
-//! `writer`, `buffer` and `rows`. The engines of the index are below `index`. `open` decides what happens to a store that
-//! is damaged, and `recover` and `catch_up` continue one that was left by a kill. `ownership` tells the node's files
-//! from those of the operator, by their `names`.
-//!
 //! A kill at any moment is harmless because of the order of writes. Blocks and undo data are appended and synced first.
 //! Then one transaction makes the index refer to them, for many blocks at once. So after a crash the files may have
 //! blocks that the index does not know yet, and never the other way round. The next start finds these blocks and
-//! connects them.
+//! connects them. **Read [`mod@write`] first:** it follows a block to the disk.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! These have no access to [`Store`].
+//!
+//! | module | what |
+//! |---|---|
+//! | [`directory`] | the data directory: its names, its lock, and which of its files are the node's |
+//! | [`flat`] | the append-only files of blocks and undo data |
+//! | [`damage`] | the one type through which the modules below `repair` report damage |
+//! | [`index`] | the tables of coins, headers and addresses, and the changes that wait for them |
+//!
+//! These two are the plain path. They add methods to [`Store`], which combine its parts.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`read`] | blocks and coins for the chain, and queries for RPC |
+//! | [`mod@write`] | appending a block, syncing the files, flushing the index, pruning |
+//!
+//! These are needed only at the start, or if something is wrong.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`repair`] | what a kill has left unfinished, checks, and lost records |
+//! | [`open`] | whether to open a directory, to rebuild its index, or to stop |
+//! | [`snapshot`] | the UTXO set in one file |
+//!
+//! # The order of locks
+//!
+//! Each part keeps its lock to itself. A thread that holds one lock takes another only further down in this list:
+//!
+//! 1. The [`Schedule`]. It looks at the index and the buffer to choose the next step.
+//! 2. The description of the [`Index`]. A commit holds it for writing, and a [`View`](read::query::View) for reading. So a
+//!    thread that has a view must not call [`Store::settle`], or read the description again.
+//! 3. A sync of the [`FlatFiles`](flat::FlatFiles), and the locks inside the index's engine.
+//! 4. All others: the [`WriteBuffer`], the ends of the flat files, [`RecentBlocks`], [`Subtotals`], [`Filters`] and the
+//!    [`DamageLog`]. Their holders take no further lock.
 
 pub mod damage;
 pub mod directory;
@@ -20,124 +54,136 @@ pub mod repair;
 pub mod snapshot;
 pub mod write;
 
-use std::collections::BTreeSet;
 use std::io;
-use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use tally_node_core::chain::filters::FilterRecord;
 use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::{BlockUndo, ChainStore, CoinStats, IndexRecord, StoreError};
 use tally_primitives::block::Block;
-use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, FilterHash};
-use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 
-use self::damage::Failure;
-use self::directory::{ownership, tree};
+use self::damage::{DamageLog, Result};
+use self::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, ownership, tree};
 use self::flat::filters::Filters;
-use self::flat::{FlatError, FlatFiles, Kind, MAX_PAYLOAD_SIZE, Place};
-use self::index::buffer::Buffers;
-use self::index::engine::{Engine, IndexStore, Range, Table, end_of};
-use self::index::records::{self, Content, Meta, TagKey};
-use self::read::holdings;
+use self::flat::{BlockFiles, RecordId};
+use self::index::Index;
+use self::index::buffer::WriteBuffer;
+use self::index::engine::{Engine, IndexStore, Table};
+use self::index::records::{Meta, TagKey};
+use self::read::holdings::Subtotals;
 use self::read::recent::RecentBlocks;
-use self::repair::check::DamageReports;
-use self::write::prune;
-use self::write::threads::Progress;
-use crate::machine::failpoint;
+use self::write::schedule::Schedule;
 
 pub use self::open::config::StoreConfig;
 pub use self::open::error::OpenError;
 pub use self::open::examine::Occasion;
 pub use self::open::moves::set_aside::SecondStore;
 pub use self::open::{Decision, Inspection, LockedDirectory, Opened};
-pub use self::repair::check::StoreWatch;
-pub use self::write::threads::{DELAY, StoreWriter};
-
-pub type Result<T, E = StoreError> = std::result::Result<T, E>;
+pub use self::write::schedule::DELAY;
+pub use self::write::threads::StoreWriter;
 
 /// A handle to the store; all clones use the same store. Readers do not wait for writes.
 #[derive(Clone)]
 pub struct Store {
-    inner: Arc<Inner>,
+    parts: Arc<Parts>,
 }
 
-struct Inner {
-    directory: PathBuf,
-    index: Box<dyn IndexStore>,
-    tag_key: TagKey,
-    blocks: FlatFiles,
-    undo: FlatFiles,
-    /// Write-locked while the index changes, so that a reader of several records sees one state.
-    meta: RwLock<Meta>,
-    recent: Mutex<RecentBlocks>,
-    /// Blocks and undo data that were found damaged. They count as missing, and are appended again when they come back.
-    damaged: Mutex<BTreeSet<(Kind, BlockHash)>>,
-    /// Damage that the driver has not repaired yet.
-    damage_reports: Mutex<DamageReports>,
-    first_failure: Mutex<Option<Failure>>,
-    buffers: Mutex<Buffers>,
-    /// Maximum memory of `buffers`, in bytes.
-    cache_bytes: usize,
-    subtotals: Mutex<holdings::Subtotals>,
-    /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
-    prune_target: Option<u64>,
-    /// A disagreement while the store catches up ends the batches, also for the node that starts afterwards.
-    verification: Mutex<Verification>,
-    file_heights: Mutex<prune::FileHeights>,
+struct Parts {
+    config: StoreConfig,
+
+    // On disk.
+    index: Index,
+    files: BlockFiles,
     filters: OnceLock<Filters>,
-    /// Whether the blocks have confirmed the snapshot that the store began with.
-    snapshot_verified: AtomicBool,
-    progress: Mutex<Progress>,
-    /// Notified whenever `progress` changes.
-    changed: Condvar,
+
+    // On the way to the disk.
+    buffer: WriteBuffer,
+    schedule: Schedule,
+
+    // Caches.
+    recent: RecentBlocks,
+    subtotals: Subtotals,
+
+    // Found out since the store was opened. It outlives a node that halts and starts again.
+    damage: Arc<DamageLog>,
+    has_batch_disagreed: AtomicBool,
+    is_snapshot_verified: AtomicBool,
+
+    /// Last, so that it is released after the files are closed.
     _lock: Arc<FileLock>,
 }
 
 impl Store {
     fn assemble(
         config: &StoreConfig,
-        index: Box<dyn IndexStore>,
+        engine: Box<dyn IndexStore>,
         tag_key: TagKey,
         lock: &Arc<FileLock>,
         meta: Meta,
     ) -> Self {
-        let blocks = config.directory.join(directory::BLOCKS_DIRECTORY);
-        let inner = Inner {
-            directory: config.directory.clone(),
-            index,
-            tag_key,
-            blocks: FlatFiles::open(&blocks, Kind::Block, meta.blocks_end, config.file_limit),
-            undo: FlatFiles::open(&blocks, Kind::Undo, meta.undo_end, config.file_limit),
-            meta: RwLock::new(meta),
-            recent: Default::default(),
-            damaged: Default::default(),
-            damage_reports: Default::default(),
-            first_failure: Default::default(),
-            buffers: Default::default(),
-            cache_bytes: usize::try_from(config.cache_bytes).unwrap_or(usize::MAX),
-            subtotals: Default::default(),
-            prune_target: config.prune_target,
-            verification: Mutex::new(config.verification),
-            file_heights: Default::default(),
-            filters: Default::default(),
-            snapshot_verified: Default::default(),
-            progress: Default::default(),
-            changed: Default::default(),
+        let damage = Arc::new(DamageLog::default());
+        let files = BlockFiles::open(&config.directory.join(BLOCKS_DIRECTORY), meta.ends(), config.file_limit);
+        let buffer = WriteBuffer::new(config.cache_bytes, engine.batch_limit());
+
+        let parts = Parts {
+            config: config.clone(),
+            index: Index::new(engine, tag_key, meta, Arc::clone(&damage)),
+            files,
+            filters: OnceLock::new(),
+            buffer,
+            schedule: Schedule::default(),
+            recent: RecentBlocks::default(),
+            subtotals: Subtotals::default(),
+            damage,
+            has_batch_disagreed: AtomicBool::new(false),
+            is_snapshot_verified: AtomicBool::new(false),
             _lock: Arc::clone(lock),
         };
-        Self { inner: Arc::new(inner) }
+        Self { parts: Arc::new(parts) }
     }
 
     pub fn directory(&self) -> &Path {
-        &self.inner.directory
+        &self.parts.config.directory
+    }
+
+    /// Maximum size of the flat files in bytes. Above it, the oldest are deleted.
+    pub fn prune_target(&self) -> Option<u64> {
+        self.parts.config.prune_target
+    }
+
+    pub fn damage(&self) -> &DamageLog {
+        &self.parts.damage
+    }
+
+    pub fn meta(&self) -> Meta {
+        self.parts.index.meta()
+    }
+
+    /// The index's description, with the current ends of the flat files.
+    fn meta_now(&self) -> Meta {
+        let ends = self.parts.files.ends();
+        self.meta().with_ends(ends)
+    }
+
+    /// Stores everything so far without delay, and waits for that. Returns false if the store has failed.
+    pub fn settle(&self) -> bool {
+        self.parts.schedule.settle()
+    }
+
+    /// The process is about to end: from now on, nothing waits for work that the next start can do.
+    pub fn hurry(&self) {
+        self.parts.index.engine().hurry();
+    }
+
+    pub fn watch(&self) -> StoreWatch {
+        StoreWatch(Arc::downgrade(&self.parts))
     }
 
     /// Opens or makes the files of compact filters, and uses them from now on.
@@ -145,189 +191,58 @@ impl Store {
         if let Some(filters) = self.filters() {
             return Ok(filters);
         }
-        let opened = Filters::open(&self.inner.directory)?;
-        Ok(self.inner.filters.get_or_init(|| opened))
+
+        let opened = Filters::open(self.directory())?;
+        Ok(self.parts.filters.get_or_init(|| opened))
     }
 
     pub fn filters(&self) -> Option<&Filters> {
-        self.inner.filters.get()
+        self.parts.filters.get()
     }
 
-    /// A block that will not be asked for again soon, and so does not replace a recent one in memory.
-    pub fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        self.inner.block_once(hash)
-    }
-
+    /// If a batch and its single signatures disagree while the store catches up, the node uses no batches either.
     pub fn verification(&self) -> Verification {
-        *lock(&self.inner.verification)
+        let has_disagreed = self.parts.has_batch_disagreed.load(Ordering::Relaxed);
+        if has_disagreed { Verification::OneByOne } else { self.parts.config.verification }
     }
 
-    pub fn meta(&self) -> Meta {
-        self.inner.read_meta().clone()
+    fn note_batch_disagreed(&self) {
+        self.parts.has_batch_disagreed.store(true, Ordering::Relaxed);
     }
 
     /// Whether the blocks have confirmed the snapshot that the store began with, since it was opened.
     pub fn is_snapshot_verified(&self) -> bool {
-        self.inner.snapshot_verified.load(Ordering::Relaxed)
+        self.parts.is_snapshot_verified.load(Ordering::Relaxed)
     }
 
     pub fn note_snapshot_verified(&self) {
-        self.inner.snapshot_verified.store(true, Ordering::Relaxed);
-    }
-
-    /// The figures of the UTXO set, with the changes that are not in the index yet.
-    pub fn stats(&self) -> CoinStats {
-        let buffered = lock(&self.inner.buffers).stats();
-        buffered.map_or_else(|| self.inner.read_meta().stats, |stats| stats.get())
+        self.parts.is_snapshot_verified.store(true, Ordering::Relaxed);
     }
 
     pub fn bytes_on_disk(&self) -> u64 {
-        let files = [&self.inner.blocks, &self.inner.undo];
-        let flat: u64 = files.iter().filter_map(|files| files.bytes().ok()).sum();
+        let BlockFiles { blocks, undo } = &self.parts.files;
+        let flat_bytes = blocks.bytes().unwrap_or(0) + undo.bytes().unwrap_or(0);
 
-        let index = self.inner.directory.join(directory::INDEX_DIRECTORY);
-        flat + tree::total_bytes(&ownership::index_entries(&index, Engine::found_in(&index)).unwrap_or_default())
+        let index = self.directory().join(INDEX_DIRECTORY);
+        let index_entries = ownership::index_entries(&index, Engine::found_in(&index)).unwrap_or_default();
+        flat_bytes + tree::total_bytes(&index_entries)
     }
 }
 
-impl Inner {
-    fn read_meta(&self) -> std::sync::RwLockReadGuard<'_, Meta> {
-        self.meta.read().unwrap_or_else(PoisonError::into_inner)
-    }
+/// Knows whether a store is closed, without keeping it open.
+pub struct StoreWatch(Weak<Parts>);
 
-    /// The index's description, with the current ends of the flat files.
-    fn meta_now(&self) -> Meta {
-        Meta { blocks_end: self.blocks.end(), undo_end: self.undo.end(), ..self.read_meta().clone() }
-    }
-
-    fn files(&self, kind: Kind) -> &FlatFiles {
-        match kind {
-            Kind::Block => &self.blocks,
-            Kind::Undo => &self.undo,
-        }
-    }
-
-    fn read<T: Content>(&self, table: Table, key: &[u8]) -> Result<Option<T>> {
-        let value = self.index.get(table, key).map_err(|error| self.engine_failed(error))?;
-        value.map(|value| records::open(table, key, &value)).transpose()
-    }
-
-    fn header(&self, hash: &BlockHash) -> Result<Option<IndexRecord>> {
-        self.read(Table::Headers, hash.as_bytes())
-    }
-
-    fn active(&self, height: Height) -> Result<Option<BlockHash>> {
-        self.read(Table::Active, &records::height_key(height))
-    }
-
-    fn place(&self, kind: Kind, hash: &BlockHash) -> Result<Option<Place>> {
-        if let Some(place) = lock(&self.buffers).place(kind, hash) {
-            return Ok(Some(place));
-        }
-        self.read(Table::Places, &records::place_key(kind, hash))
-    }
-
-    /// The content of a record. A damaged one counts as missing: the node downloads the block again.
-    fn payload(&self, kind: Kind, hash: &BlockHash) -> Result<Option<Vec<u8>>> {
-        let Some(place) = self.place(kind, hash)? else {
-            return Ok(None);
-        };
-        match self.files(kind).read(&place, hash) {
-            Ok(payload) => Ok(Some(payload)),
-            // The file was pruned in the meantime. That is not damage.
-            Err(_) if self.is_pruned_away(kind, place.file)? => Ok(None),
-            Err(error @ FlatError::Damaged { .. }) => {
-                tracing::warn!(%error, %hash, "treating a damaged record as missing");
-                self.found_damaged(kind, hash);
-                Ok(None)
-            }
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    /// The place of a record in the files; `None` if it must be appended, because it is missing or damaged.
-    fn sound_place(&self, kind: Kind, hash: &BlockHash) -> Result<Option<Place>> {
-        let is_damaged = lock(&self.damaged).contains(&(kind, *hash));
-        if is_damaged { Ok(None) } else { self.place(kind, hash) }
-    }
-
-    fn block(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        Ok(self.block_once(hash)?.inspect(|block| lock(&self.recent).add_block(*hash, block)))
-    }
-
-    fn block_once(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        let known = lock(&self.recent).block(hash);
-        if known.is_some() {
-            return Ok(known);
-        }
-        let Some(payload) = self.payload(Kind::Block, hash)? else {
-            return Ok(None);
-        };
-        let block = encode::decode(&payload, MAX_PAYLOAD_SIZE).map_err(|error| damaged_body("block", hash, &error))?;
-        Ok(Some(Arc::new(block)))
-    }
-
-    fn undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {
-        let Some(payload) = self.payload(Kind::Undo, hash)? else {
-            let is_damaged = lock(&self.damaged).contains(&(Kind::Undo, *hash));
-            return if is_damaged { self.make_undo_again(hash) } else { Ok(None) };
-        };
-        encode::decode(&payload, MAX_PAYLOAD_SIZE).map(Some).map_err(|error| damaged_body("undo", hash, &error))
-    }
-
-    /// Visits the decoded records of a range as long as `visit` returns true.
-    fn walk<T: Content>(
-        &self,
-        table: Table,
-        range: Range<'_>,
-        mut visit: impl FnMut(&[u8], T) -> Result<bool>,
-    ) -> Result<()> {
-        let mut outcome = Ok(true);
-        let walked = self.index.range(table, range, &mut |key, value| {
-            outcome = records::open(table, key, value).and_then(|content| visit(key, content));
-            if let Ok(true) = outcome { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        });
-        walked.map_err(|error| self.engine_failed(error))?;
-        outcome.map(drop)
-    }
-
-    /// Visits all decoded records of a table whose keys begin with `prefix`.
-    fn for_each<T: Content>(
-        &self,
-        table: Table,
-        prefix: &[u8],
-        mut visit: impl FnMut(&[u8], T) -> Result<()>,
-    ) -> Result<()> {
-        let end = end_of(prefix);
-        self.walk(table, Range::of_prefix(prefix, &end), |key, content| visit(key, content).map(|()| true))
+impl StoreWatch {
+    pub fn is_closed(&self) -> bool {
+        self.0.strong_count() == 0
     }
 }
 
-fn damaged(what: &str) -> StoreError {
-    StoreError::Damaged { what: what.to_owned() }
-}
-
-fn damaged_body(what: &str, hash: &BlockHash, error: &encode::DecodeError) -> StoreError {
-    damaged(&format!("the {what} of {hash} does not decode: {error}"))
-}
-
-/// A point at which a test can end the process.
-fn hit(point: &'static str) -> Result<()> {
-    failpoint::hit(point).map_err(|error| match error.kind() {
-        io::ErrorKind::InvalidData => StoreError::Damaged { what: format!("a test's damage at {point}") },
-        _ => StoreError::Io { action: format!("pass {point}"), reason: error.to_string() },
-    })
-}
-
-/// A node that cannot read its filters serves none, and works otherwise.
-fn without_failure<T>(read: io::Result<T>) -> Option<T> {
-    read.inspect_err(|error| tracing::warn!(%error, "cannot read compact filters")).ok()
-}
-
+/// What the core reads.
 impl ChainStore for Store {
     fn index(&self) -> Result<Vec<IndexRecord>> {
         let mut records = Vec::new();
-        self.inner.for_each(Table::Headers, &[], |_, record| {
+        self.parts.index.for_each(Table::Headers, &[], |_, record| {
             records.push(record);
             Ok(())
         })?;
@@ -335,39 +250,42 @@ impl ChainStore for Store {
     }
 
     fn tip(&self) -> Result<Option<BlockHash>> {
-        let buffered = lock(&self.inner.buffers).tip();
-        Ok(buffered.or_else(|| self.inner.read_meta().tip))
+        Ok(self.parts.buffer.tip().or_else(|| self.parts.index.read_meta().tip))
     }
 
     fn coin(&self, outpoint: &OutPoint) -> Result<Option<Coin>> {
-        Ok(self.coins_at(std::slice::from_ref(outpoint))?.pop().flatten())
+        Ok(self.read_coins(std::slice::from_ref(outpoint))?.pop().flatten())
     }
 
     fn coins_at(&self, outpoints: &[OutPoint]) -> Result<Vec<Option<Coin>>> {
-        self.inner.coins_at(outpoints)
+        self.read_coins(outpoints)
     }
 
     fn block(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>> {
-        self.inner.block(hash)
+        Ok(self.block_once(hash)?.inspect(|block| self.parts.recent.add_block(*hash, block)))
     }
 
     /// Bodies are appended in the order in which they come, so their place tells it.
     fn arrival(&self, hash: &BlockHash) -> Result<Option<u64>> {
-        let place = self.inner.place(Kind::Block, hash)?;
+        let place = self.place(RecordId::block(hash))?;
         Ok(place.map(|place| (u64::from(place.file) << u32::BITS) + place.offset))
     }
 
+    /// The only read that falls back on `repair`: a reorg cannot wait until the driver has replaced lost undo data.
     fn undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {
-        self.inner.undo(hash)
+        match self.read_undo(hash)? {
+            None if self.damage().is_lost(RecordId::undo(hash)) => repair::compute_undo(self, hash),
+            undo => Ok(undo),
+        }
     }
 
     fn can_disconnect(&self, hash: &BlockHash) -> Result<bool> {
-        let inner = &self.inner;
-        if inner.sound_place(Kind::Block, hash)?.is_some() && inner.sound_place(Kind::Undo, hash)?.is_some() {
+        if self.has_record(RecordId::block(hash))? && self.has_record(RecordId::undo(hash))? {
             return Ok(true);
         }
+
         // They may still wait to be written.
-        Ok(inner.block(hash)?.is_some() && inner.undo(hash)?.is_some())
+        Ok(self.block(hash)?.is_some() && self.undo(hash)?.is_some())
     }
 
     fn first_kept_height(&self) -> Height {
@@ -393,8 +311,14 @@ impl ChainStore for Store {
             let reason = "it has failed before".to_owned();
             return Err(StoreError::Io { action: "check the coins".to_owned(), reason });
         }
-        self.check_coins().map(drop)
+
+        repair::check_coins(self).map(drop)
     }
+}
+
+/// A node that cannot read its filters serves none, and works otherwise.
+fn without_failure<T>(read: io::Result<T>) -> Option<T> {
+    read.inspect_err(|error| tracing::warn!(%error, "cannot read compact filters")).ok()
 }
 
 #[cfg(test)]

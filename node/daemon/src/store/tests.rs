@@ -21,7 +21,8 @@ use super::directory::lock::LockError;
 use super::flat::Kind;
 use super::index::engine::{Engine, IndexBatch, Table};
 use super::open::problem::{Gap, Problem};
-use super::{Decision, Inner, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
+use super::{Decision, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
+use crate::store::repair::{catch_up, check_bodies, check_index};
 
 /// A chain with its store on disk.
 pub struct DiskChain {
@@ -130,8 +131,8 @@ pub fn flip(path: &Path, offset: u64) {
 
 pub fn rebuilt(opened: Opened) -> Store {
     assert!(opened.rebuild.is_some());
-    opened.store.catch_up(&testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
-    opened.store.check_index().unwrap();
+    catch_up(&opened.store, &testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
+    check_index(&opened.store).unwrap();
     opened.store
 }
 
@@ -144,25 +145,25 @@ fn a_chain_is_found_again() {
     assert_eq!(opened.recovered.records, 0);
     assert_eq!(opened.store.tip().unwrap(), Some(tip));
     assert_eq!(opened.store.coin_stats().unwrap(), stats);
-    let report = opened.store.check_index().unwrap();
+    let report = check_index(&opened.store).unwrap();
     assert_eq!(report.coins, stats.count);
     assert_eq!(report.headers, 1 + 10 + 3 + 20);
-    let bodies = opened.store.check_bodies(|_, _| {}).unwrap();
-    assert_eq!(bodies, 34 + opened.store.inner.undo_records());
+    let bodies = check_bodies(&opened.store, |_, _| {}).unwrap();
+    assert_eq!(bodies, 34 + opened.store.undo_records());
     let mut disk = DiskChain::on(opened.store);
     assert_eq!(disk.chain.tip().height, Height::new(30));
     disk.mine(2);
     assert_eq!(disk.chain.tip().height, Height::new(32));
 }
 
-impl Inner {
+impl Store {
     fn undo_records(&self) -> u64 {
         let mut count = 0;
         let visit = &mut |_: &[u8], _: &[u8]| {
             count += 1;
             ControlFlow::Continue(())
         };
-        self.index.iter(Table::Places, b"u", visit).unwrap();
+        self.parts.index.engine().iter(Table::Places, b"u", visit).unwrap();
         count
     }
 }
@@ -185,7 +186,7 @@ fn disk_and_memory_agree_after_a_reorganisation() {
         memory.offer(block).unwrap();
         assert_eq!(disk.store.tip().unwrap(), memory.store.tip().unwrap());
         assert_eq!(disk.store.coin_stats().unwrap(), memory.store.coin_stats().unwrap());
-        disk.store.check_index().unwrap();
+        check_index(&disk.store).unwrap();
     }
     for (outpoint, coin) in memory.store.coins() {
         assert_eq!(disk.store.coin(&outpoint).unwrap(), Some(coin));
@@ -221,9 +222,9 @@ fn new_blocks_are_added_to_the_index() {
     // The state after a kill between files and index: the block is stored, but not in the index.
     let block = disk.next().build();
     let payload = tally_primitives::encode::encode(&block);
-    disk.store.inner.blocks.append(&block.hash(), &payload).unwrap();
-    disk.store.inner.blocks.sync().unwrap();
-    let end = disk.store.inner.blocks.end();
+    disk.store.parts.files.blocks.append(&block.hash(), &payload).unwrap();
+    disk.store.parts.files.blocks.sync().unwrap();
+    let end = disk.store.parts.files.blocks.end();
     drop(disk);
     // After it, a record that was cut off.
     let path = directory.path().join("blocks").join(Kind::Block.file_name(end.file));
@@ -235,7 +236,7 @@ fn new_blocks_are_added_to_the_index() {
     assert_eq!(opened.recovered.cut_bytes, 9);
     let disk = DiskChain::on(opened.store);
     assert_eq!(disk.chain.tip().hash, block.hash());
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
 }
 
 #[test]
@@ -287,7 +288,7 @@ fn the_memory_engine_carries_a_chain_too() {
     assert_eq!(Engine::found_in(&directory.path().join("index")), None);
     let mut disk = DiskChain::on(store);
     disk.mine(4);
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
 }
 
 impl Store {
@@ -298,8 +299,8 @@ impl Store {
             batch.put(Table::Coins, key, vec![0xaa; 16]);
             ControlFlow::Continue(())
         };
-        self.inner.index.iter(Table::Coins, &[], damage).unwrap();
-        self.inner.index.commit(&batch).unwrap();
+        self.parts.index.engine().iter(Table::Coins, &[], damage).unwrap();
+        self.parts.index.engine().commit(&batch).unwrap();
     }
 }
 
@@ -315,7 +316,7 @@ fn new_blocks_are_added_in_any_order() {
     let blocks = branch_on(&params, disk.chain.header(&tip.hash).unwrap(), tip.height, 5, 0);
     for place in [3, 1, 4, 0, 2] {
         let block = Arc::new(blocks[place].clone());
-        disk.store.append_blocks(&[(block.hash(), block)]).unwrap();
+        disk.store.append_block(&block.hash(), &block).unwrap();
     }
     drop(disk);
     let again = DiskChain::open(directory.path());

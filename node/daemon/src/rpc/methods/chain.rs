@@ -32,6 +32,7 @@ use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
 use crate::store::Store;
 use crate::store::index::records::SnapshotBase;
+use crate::store::repair::check_index;
 
 pub(super) async fn getblockhash(context: &Context, arguments: &Arguments) -> Result<Value> {
     let height: Height = arguments.required("height")?;
@@ -336,7 +337,7 @@ pub(super) async fn verifychain(context: &Context, arguments: &Arguments) -> Res
         Err(error) if reports_damage(&error) => {
             tracing::error!(what = error.message, "verifychain");
             // The driver then checks the whole store, and repairs it.
-            context.store.suspect(&error.message);
+            context.store.damage().suspect(&error.message);
             Ok(Value::Bool(false))
         }
         Err(error) => Err(error),
@@ -356,7 +357,7 @@ async fn verify(context: &Context, level: u8, blocks: u32) -> Result<()> {
     if level >= 4 {
         let check = |store: &Store| {
             store.settle();
-            store.check_index().map(drop)
+            check_index(store).map(drop)
         };
         context.read(check).await?.map_err(store_error)?;
     }

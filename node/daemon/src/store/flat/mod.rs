@@ -6,6 +6,11 @@
 //!
 //! A peer's block may be stored before its parent. Each record begins with a magic word for its kind, so an unreadable
 //! sector costs only the record there.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`search`] | finds the records of a file without the index, and removes a torn one |
+//! | [`filters`] | the files of compact filters, for light wallets |
 
 pub mod filters;
 pub mod search;
@@ -17,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use serde::{Deserialize, Serialize};
+use tally_node_core::chain::store::StoreError;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
@@ -69,6 +75,37 @@ impl Position {
     }
 }
 
+/// Names a record: the body of a block, or its undo data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RecordId {
+    pub kind: Kind,
+    pub hash: BlockHash,
+}
+
+impl RecordId {
+    pub fn block(hash: &BlockHash) -> Self {
+        Self { kind: Kind::Block, hash: *hash }
+    }
+
+    pub fn undo(hash: &BlockHash) -> Self {
+        Self { kind: Kind::Undo, hash: *hash }
+    }
+}
+
+/// A record, and where the files have it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Appended {
+    pub record: RecordId,
+    pub place: Place,
+}
+
+/// Where the next record of each kind goes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Ends {
+    pub blocks: Position,
+    pub undo: Position,
+}
+
 #[derive(Debug, thiserror::Error)]
 pub enum FlatError {
     #[error("{action} {}: {source}", path.display())]
@@ -79,6 +116,59 @@ pub enum FlatError {
     TooLong { size: usize },
 }
 
+impl From<FlatError> for StoreError {
+    fn from(error: FlatError) -> Self {
+        match error {
+            FlatError::Io { action, path, source } => {
+                Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
+            }
+            FlatError::TooLong { .. } => Self::Io { action: "append a record".to_owned(), reason: error.to_string() },
+            FlatError::Damaged { .. } => Self::Damaged { what: error.to_string() },
+        }
+    }
+}
+
+/// The flat files of an open store.
+pub(super) struct BlockFiles {
+    pub blocks: FlatFiles,
+    pub undo: FlatFiles,
+}
+
+impl BlockFiles {
+    pub fn open(directory: &Path, ends: Ends, file_limit: u64) -> Self {
+        Self {
+            blocks: FlatFiles::open(directory, Kind::Block, ends.blocks, file_limit),
+            undo: FlatFiles::open(directory, Kind::Undo, ends.undo, file_limit),
+        }
+    }
+
+    pub fn of(&self, kind: Kind) -> &FlatFiles {
+        match kind {
+            Kind::Block => &self.blocks,
+            Kind::Undo => &self.undo,
+        }
+    }
+
+    pub fn ends(&self) -> Ends {
+        Ends { blocks: self.blocks.end(), undo: self.undo.end() }
+    }
+
+    pub fn append(&self, record: RecordId, payload: &[u8]) -> Result<Appended> {
+        let place = self.of(record.kind).append(&record.hash, payload)?;
+        Ok(Appended { record, place })
+    }
+
+    pub fn sync(&self) -> Result<()> {
+        self.blocks.sync()?;
+        self.undo.sync()
+    }
+
+    pub fn read(&self, record: RecordId, place: &Place) -> Result<Vec<u8>> {
+        self.of(record.kind).read(place, &record.hash)
+    }
+}
+
+/// The files of one kind.
 pub struct FlatFiles {
     directory: PathBuf,
     kind: Kind,
@@ -120,17 +210,21 @@ impl FlatFiles {
         let size = payload.len();
         let length = u32::try_from(size).ok().filter(|_| size <= MAX_PAYLOAD_SIZE);
         let length = length.ok_or(FlatError::TooLong { size })?;
+
         let mut record = Vec::with_capacity(RECORD_HEADER_SIZE + size);
         encode::append(&(self.kind.magic(), length, hash), &mut record);
         let checksum = checksum(&record, payload);
         record.extend_from_slice(&checksum.to_le_bytes());
         record.extend_from_slice(payload);
+
         let mut state = lock(&self.state);
         if state.end.offset >= self.file_limit {
             state.end = Position::after(state.end.file);
         }
         let end = state.end;
         let file = self.file(&mut state, end.file, true)?;
+
+        // In two halves, so that a test can leave a torn record.
         let written = self.hit(["blocks.append.before", "undo.append.before"]).and_then(|()| {
             let (first, rest) = record.split_at(record.len() / 2);
             file.write_all_at(first, end.offset)?;
@@ -139,6 +233,7 @@ impl FlatFiles {
             self.hit(["blocks.append.after", "undo.append.after"])
         });
         written.map_err(|source| self.io("writing", end.file, source))?;
+
         state.unsynced.insert(end.file, file);
         state.end.offset += record.len() as u64;
         Ok(Place { file: end.file, offset: end.offset, length })

@@ -17,8 +17,8 @@ use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::engine::{IndexBatch, IndexStore, Table};
-use crate::store::flat::{Kind, Position};
-use crate::store::{Result, damaged};
+use crate::store::damage::{Result, damaged};
+use crate::store::flat::{Ends, Kind, Position, RecordId};
 
 /// The version of the index's format. `migrate` converts the one before, and a newer one is refused.
 pub const INDEX_VERSION: u32 = 5;
@@ -53,6 +53,16 @@ pub struct Meta {
     /// The height from which all blocks are stored. Those below were pruned, or the node began with a snapshot.
     pub blocks_from: Height,
     pub snapshot: Option<SnapshotBase>,
+}
+
+impl Meta {
+    pub(in crate::store) fn ends(&self) -> Ends {
+        Ends { blocks: self.blocks_end, undo: self.undo_end }
+    }
+
+    pub(in crate::store) fn with_ends(self, ends: Ends) -> Self {
+        Self { blocks_end: ends.blocks, undo_end: ends.undo, ..self }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -249,19 +259,25 @@ pub fn outpoint_of(key: &[u8]) -> Option<OutPoint> {
     Some(OutPoint { txid: Txid::from_bytes(*txid), index: u32::from_be_bytes(index.try_into().ok()?) })
 }
 
-pub fn place_key(kind: Kind, hash: &BlockHash) -> Vec<u8> {
-    let mut key = vec![match kind {
+/// Key of [`Table::Places`].
+pub fn place_key(record: RecordId) -> Vec<u8> {
+    let mut key = vec![match record.kind {
         Kind::Block => b'b',
         Kind::Undo => b'u',
     }];
-    key.extend_from_slice(hash.as_bytes());
+    key.extend_from_slice(record.hash.as_bytes());
     key
 }
 
-pub fn place_of(key: &[u8]) -> Option<(Kind, BlockHash)> {
-    let (kind, hash) = key.split_first()?;
+pub fn record_of(place_key: &[u8]) -> Option<RecordId> {
+    let (kind, hash) = place_key.split_first()?;
     let kind = if *kind == b'b' { Kind::Block } else { Kind::Undo };
-    Some((kind, BlockHash::from_bytes(hash.try_into().ok()?)))
+    Some(RecordId { kind, hash: BlockHash::from_bytes(hash.try_into().ok()?) })
+}
+
+/// Key of [`Table::Meta`] that lists a record as lost.
+pub fn lost_key(record: RecordId) -> Vec<u8> {
+    [LOST_PREFIX, &place_key(record)].concat()
 }
 
 pub fn height_key(height: Height) -> Vec<u8> {

@@ -11,9 +11,10 @@ use tally_primitives::units::Height;
 use super::closed_store::{flat_files, has_blocks, has_run, is_pruned};
 use super::config::StoreConfig;
 use super::problem::{Gap, Problem};
+use crate::store::Store;
+use crate::store::damage::{Result, damaged};
 use crate::store::directory::{BLOCKS_DIRECTORY, FILTERS_DIRECTORY, SECOND_DIRECTORY};
-use crate::store::flat::{FlatError, FlatFiles, Found, Kind};
-use crate::store::{Result, Store, damaged};
+use crate::store::flat::{FlatError, FlatFiles, Found, Kind, RecordId};
 
 /// A quick test that is false for pruned stores, and for those that began with a snapshot.
 pub fn has_first_block(config: &StoreConfig) -> Result<bool, FlatError> {
@@ -99,8 +100,8 @@ fn active_chain(store: &Store) -> Result<Vec<Link>> {
     let tip = store.view().height()?;
     for height in (1..=tip.get()).map(Height::new) {
         let missing = || damaged(&format!("the active chain has no block {height}"));
-        let hash = store.inner.active(height)?.ok_or_else(missing)?;
-        chain.push(Link::of(hash, &store.inner.header(&hash)?.ok_or_else(missing)?.header));
+        let hash = store.parts.index.active(height)?.ok_or_else(missing)?;
+        chain.push(Link::of(hash, &store.parts.index.header(&hash)?.ok_or_else(missing)?.header));
     }
     Ok(chain)
 }
@@ -182,7 +183,7 @@ impl StoredBlocks {
                 if height < old.blocks_from() {
                     return Ok(Some(Gap::Pruned));
                 }
-                let file = old.inner.place(Kind::Block, &hash)?.map_or(self.last_file, |place| place.file);
+                let file = old.place(RecordId::block(&hash))?.map_or(self.last_file, |place| place.file);
                 return Ok(Some(Gap::DamagedBlock { height, hash, path: self.files.path(file) }));
             }
         }

@@ -74,15 +74,3 @@ impl From<IndexError> for OpenError {
         Self::Store(error.into())
     }
 }
-
-impl From<FlatError> for StoreError {
-    fn from(error: FlatError) -> Self {
-        match error {
-            FlatError::Io { action, path, source } => {
-                Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
-            }
-            FlatError::TooLong { .. } => Self::Io { action: "append a record".to_owned(), reason: error.to_string() },
-            FlatError::Damaged { .. } => Self::Damaged { what: error.to_string() },
-        }
-    }
-}

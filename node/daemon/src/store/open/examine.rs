@@ -11,11 +11,13 @@ use super::config::StoreConfig;
 use super::coverage::has_first_block;
 use super::error::OpenError;
 use super::problem::Problem;
+use crate::store::Store;
+use crate::store::damage::{Result, damaged};
 use crate::store::directory::names::fjall::JOURNAL;
 use crate::store::directory::{INDEX_DIRECTORY, REBUILD_FILE, tree};
 use crate::store::index::engine::{Engine, IndexStore, Table};
 use crate::store::index::records::{self, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, Rebuilding, TagKey, Version};
-use crate::store::{Result, Store, damaged};
+use crate::store::repair::{check_coins, check_index};
 
 /// A UTXO set with at most this many coins is checked at every start, which takes about 10 ms.
 const CHECK_AT_START_COINS: u64 = 20_000;
@@ -150,32 +152,32 @@ fn find_problem(
     let needs_check = match occasion {
         // This index may stay.
         Occasion::Known(problem @ Problem::BlockedReorg(_)) => {
-            store.check_index()?;
+            check_index(store)?;
             return Ok(Some(problem.clone()));
         }
         Occasion::Known(problem) => {
             // The engine's own check names the file, and a failed read does not.
             if matches!(problem, Problem::Damaged { .. }) {
-                store.inner.index.verify()?;
+                store.parts.index.engine().verify()?;
             }
             return Ok(Some(problem.clone()));
         }
         Occasion::Doubt => true,
-        Occasion::Start => meta.stats.count <= CHECK_AT_START_COINS || store.inner.index.is_suspect(),
+        Occasion::Start => meta.stats.count <= CHECK_AT_START_COINS || store.parts.index.engine().is_suspect(),
     };
     if needs_check && meta.version == INDEX_VERSION {
-        store.check_index()?;
-    } else if store.inner.index.is_suspect() {
+        check_index(store)?;
+    } else if store.parts.index.engine().is_suspect() {
         // The conversion reads all of an old index, but only after its trial.
-        store.inner.index.verify()?;
-        store.check_coins()?;
+        store.parts.index.engine().verify()?;
+        check_coins(store)?;
     }
     Ok(compare_with_files(store)?)
 }
 
 /// The flat files must go on where the index ends.
 fn compare_with_files(store: &Store) -> Result<Option<Problem>> {
-    for files in [&store.inner.blocks, &store.inner.undo] {
+    for files in [&store.parts.files.blocks, &store.parts.files.undo] {
         let end = files.end();
         let file = files.path(end.file);
 

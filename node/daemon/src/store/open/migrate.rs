@@ -16,11 +16,12 @@ use tally_process::system::free_bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::error::OpenError;
+use crate::store::Store;
+use crate::store::damage::damaged;
 use crate::store::directory::names::replacement::{COPIED, COPYING};
 use crate::store::directory::{INDEX_DIRECTORY, tree};
 use crate::store::index::engine::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes, replacement};
 use crate::store::index::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
-use crate::store::{Store, damaged};
 
 /// Bytes of keys and values in one commit.
 const BATCH_BYTES: usize = 16 << 20;
@@ -63,7 +64,7 @@ pub fn migrate(old: Store, engine: Engine, progress: Progress<'_>) -> Result<(),
     tracing::info!(from = OLD_VERSION, to = INDEX_VERSION, "converting the index to its new format");
 
     let index = directory.join(INDEX_DIRECTORY);
-    let migrated = copy(&index, engine, old.inner.index.as_ref(), progress).and_then(|()| {
+    let migrated = copy(&index, engine, old.parts.index.engine(), progress).and_then(|()| {
         drop(old);
         Ok(replacement::advance(&index, COPYING, COPIED)?)
     });

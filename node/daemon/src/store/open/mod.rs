@@ -30,11 +30,13 @@ use self::migrate::Progress;
 use self::moves::set_aside::{self, SecondStore};
 use self::moves::takeover;
 use self::problem::{Gap, Irreplaceable, Problem};
+use super::Store;
+use super::damage::hit;
 use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, tree};
 use super::flat::search::ScanReport;
 use super::index::engine::{AfterTrial, Engine, IndexBatch, MemoryIndex, strays};
 use super::index::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
-use super::{Store, hit};
+use super::repair::{recover, report_damaged};
 use crate::machine::failpoint;
 
 type Result<T, E = OpenError> = std::result::Result<T, E>;
@@ -160,10 +162,10 @@ impl<'a> LockedDirectory<'a> {
         // Before the recovery: its commit moves on to a new file, and must also save what the old one has lost.
         if let Some(problem) = loss {
             tracing::warn!("{problem}; the node downloads the lost blocks again");
-            store.report_damaged()?;
+            report_damaged(&store)?;
         }
 
-        let recovered = store.recover()?;
+        let recovered = recover(&store)?;
         Ok(Opened { store, rebuild: None, recovered })
     }
 
@@ -178,7 +180,7 @@ impl<'a> LockedDirectory<'a> {
             }
         };
 
-        match store.inner.index.end_trial()? {
+        match store.parts.index.engine().end_trial()? {
             AfterTrial::Ready => Ok(store),
             AfterTrial::OpenAgain => {
                 drop(store);
@@ -218,10 +220,10 @@ impl<'a> LockedDirectory<'a> {
         let store = Store::assemble(self.config, engine.open(&self.index())?, TagKey::random()?, &self.lock, meta);
 
         // Before the first block: beside blocks, an index without a description has lost it.
-        store.inner.commit(IndexBatch::default(), store.meta())?;
+        store.parts.index.commit(IndexBatch::default(), store.meta())?;
         remove_if_there(&self.config.directory.join(REBUILD_FILE))?;
 
-        let recovered = store.recover()?;
+        let recovered = recover(&store)?;
         Ok(Opened { store, rebuild: None, recovered })
     }
 }

@@ -8,7 +8,7 @@ use super::{Gap, OpenError, Problem};
 use crate::store::Store;
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
-use crate::store::repair::catch_up::CatchUpError;
+use crate::store::repair::{CatchUpError, catch_up};
 use crate::store::tests::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 
 #[test]
@@ -16,7 +16,7 @@ fn the_next_start_continues_a_rebuild() {
     let directory = TempDir::new().unwrap();
     let (tip, stats) = busy_chain(directory.path());
     let store = Store::open_for_reindex(&config(directory.path())).unwrap().store;
-    let outcome = store.catch_up(&testing::params(), |_, _| ControlFlow::Break(()));
+    let outcome = catch_up(&store, &testing::params(), |_, _| ControlFlow::Break(()));
     assert!(matches!(outcome, Err(CatchUpError::Stopped)));
     drop(store);
     // What a running node does.
@@ -31,7 +31,7 @@ fn an_unfinished_index_is_made_again() {
         let directory = TempDir::new().unwrap();
         let (tip, _) = busy_chain(directory.path());
         let store = open(directory.path()).store;
-        store.inner.commit(IndexBatch::default(), Meta { rebuilding, ..store.meta() }).unwrap();
+        store.parts.index.commit(IndexBatch::default(), Meta { rebuilding, ..store.meta() }).unwrap();
         drop(store);
         let opened = open(directory.path());
         assert!(matches!(opened.rebuild, Some(Problem::Unfinished(_))));
@@ -121,11 +121,11 @@ fn a_flipped_version_is_damage() {
     let (tip, _) = busy_chain(directory.path());
     let store = open(directory.path()).store;
 
-    let mut value = store.inner.index.get(Table::Meta, META_KEY).unwrap().unwrap();
+    let mut value = store.parts.index.engine().get(Table::Meta, META_KEY).unwrap().unwrap();
     value[1] ^= 1;
     let mut batch = IndexBatch::default();
     batch.put(Table::Meta, META_KEY, value);
-    store.inner.index.commit(&batch).unwrap();
+    store.parts.index.engine().commit(&batch).unwrap();
     drop(store);
 
     assert_eq!(rebuilt(open(directory.path())).tip().unwrap(), Some(tip));

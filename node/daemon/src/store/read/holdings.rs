@@ -6,6 +6,7 @@
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
+use std::sync::Mutex;
 
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::sync;
@@ -13,7 +14,8 @@ use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 
 use super::query::View;
-use crate::store::{Result, Store};
+use crate::store::Store;
+use crate::store::damage::Result;
 
 /// A subtotal leaves out this many blocks below the tip, so that it survives a usual reorg.
 const SUBTOTAL_DEPTH: u32 = 6;
@@ -54,7 +56,7 @@ pub struct Holdings {
 
 /// The balance of a lock after a block.
 #[derive(Clone, Copy)]
-pub(in crate::store) struct Subtotal {
+struct Subtotal {
     lock: LockHash,
     height: Height,
     block: BlockHash,
@@ -62,7 +64,24 @@ pub(in crate::store) struct Subtotal {
 }
 
 /// The least recently used one comes first.
-pub(in crate::store) type Subtotals = VecDeque<Subtotal>;
+#[derive(Default)]
+pub(in crate::store) struct Subtotals(Mutex<VecDeque<Subtotal>>);
+
+impl Subtotals {
+    fn get(&self, lock: &LockHash) -> Option<Subtotal> {
+        sync::lock(&self.0).iter().find(|known| known.lock == *lock).copied()
+    }
+
+    fn insert(&self, subtotal: Subtotal) {
+        let mut subtotals = sync::lock(&self.0);
+        subtotals.retain(|other| other.lock != subtotal.lock);
+        subtotals.push_back(subtotal);
+
+        if subtotals.len() > MAX_SUBTOTALS {
+            subtotals.pop_front();
+        }
+    }
+}
 
 impl Store {
     /// The holdings of a lock with its `newest` coins, on a network whose coinbases need `maturity` confirmations.
@@ -111,12 +130,7 @@ impl Store {
             let Some(end) = view.height()?.checked_sub_blocks(SUBTOTAL_DEPTH) else { break };
             let Some(subtotal) = self.sum_history(&view, lock, end, limits.rows)? else { break };
 
-            let mut subtotals = sync::lock(&self.inner.subtotals);
-            subtotals.retain(|other| other.lock != *lock);
-            subtotals.push_back(subtotal);
-            if subtotals.len() > MAX_SUBTOTALS {
-                subtotals.pop_front();
-            }
+            self.parts.subtotals.insert(subtotal);
             if subtotal.height >= end {
                 break;
             }
@@ -126,8 +140,7 @@ impl Store {
 
     /// Adds the history to the lock's subtotal, up to the block `end` or until `max_rows` are read.
     fn sum_history(&self, view: &View<'_>, lock: &LockHash, end: Height, max_rows: usize) -> Result<Option<Subtotal>> {
-        let known = sync::lock(&self.inner.subtotals).iter().find(|known| known.lock == *lock).copied();
-        let known = match known {
+        let known = match self.parts.subtotals.get(lock) {
             Some(known) if view.active(known.height)? == Some(known.block) => Some(known),
             _ => None,
         };

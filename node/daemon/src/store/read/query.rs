@@ -2,24 +2,24 @@
 //! already handed over. All reads through one [`View`] see the same state.
 
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 
-use tally_node_core::chain::store::{BlockUndo, ChainStore, IndexRecord, StoreError};
+use tally_node_core::chain::store::{ChainStore, IndexRecord, StoreError};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 
+use crate::store::Store;
+use crate::store::damage::{Result, damaged};
+use crate::store::index::Index;
 use crate::store::index::engine::{Range, Table, end_of};
 use crate::store::index::records::{self, HistoryRow, LockTag, Meta, TransactionPlace};
-use crate::store::{Inner, Result, Store, damaged};
 
 /// What transactions did to a lock, with their places in the chain.
 type Rows = Vec<(TransactionPlace, HistoryRow)>;
 
 /// One state of the index. No changes are written while this exists, so drop it soon.
 pub struct View<'a> {
-    inner: &'a Inner,
+    index: &'a Index,
     meta: std::sync::RwLockReadGuard<'a, Meta>,
 }
 
@@ -47,23 +47,16 @@ impl Store {
 
     /// Where the index has a transaction. This waits for no flush, so the answer may be missing or out of date.
     pub fn indexed_place(&self, txid: &Txid) -> Result<Option<TransactionPlace>> {
-        self.inner.read(Table::Transactions, txid.as_bytes())
-    }
-
-    /// The undo data of a block that was just read. The next call for the same block does not decode it again.
-    pub fn recent_undo(&self, hash: &BlockHash) -> Result<Option<Arc<BlockUndo>>> {
-        let known = lock(&self.inner.recent).undo(hash);
-        if known.is_some() {
-            return Ok(known);
-        }
-        Ok(self.undo(hash)?.map(Arc::new).inspect(|undo| lock(&self.inner.recent).add_undo(hash, undo)))
+        self.parts.index.read(Table::Transactions, txid.as_bytes())
     }
 
     /// Stores everything so far, and then holds one state of the index for several reads.
     pub fn view(&self) -> View<'_> {
         // If the store has failed, the node is about to stop. Until then, the last state is good enough.
         let _ = self.settle();
-        View { inner: &self.inner, meta: self.inner.read_meta() }
+
+        let index = &self.parts.index;
+        View { index, meta: index.read_meta() }
     }
 }
 
@@ -78,19 +71,19 @@ impl View<'_> {
     }
 
     pub fn active(&self, height: Height) -> Result<Option<BlockHash>> {
-        self.inner.active(height)
+        self.index.active(height)
     }
 
     pub fn header(&self, hash: &BlockHash) -> Result<Option<IndexRecord>> {
-        self.inner.header(hash)
+        self.index.header(hash)
     }
 
     pub fn transaction(&self, txid: &Txid) -> Result<Option<TransactionPlace>> {
-        self.inner.read(Table::Transactions, txid.as_bytes())
+        self.index.read(Table::Transactions, txid.as_bytes())
     }
 
     pub fn coin(&self, outpoint: &OutPoint) -> Result<Option<Coin>> {
-        self.inner.read(Table::Coins, &records::outpoint_key(outpoint))
+        self.index.read(Table::Coins, &records::outpoint_key(outpoint))
     }
 
     /// At most `max` unspent coins of a lock after the outpoint `after`, sorted by outpoint, and whether there are
@@ -109,11 +102,11 @@ impl View<'_> {
     }
 
     /// Whether a lock has more than `max` unspent coins. This is much faster than reading them.
-    pub(in crate::store) fn has_more_unspent(&self, lock: &LockHash, max: usize) -> Result<bool> {
+    pub(super) fn has_more_unspent(&self, lock: &LockHash, max: usize) -> Result<bool> {
         let tag = self.tag(lock);
         let end = end_of(tag.as_bytes());
         let mut count = 0;
-        self.inner.walk(Table::Unspent, Range::of_prefix(tag.as_bytes(), &end), |_, (): ()| {
+        self.index.walk(Table::Unspent, Range::of_prefix(tag.as_bytes(), &end), |_, (): ()| {
             count += 1;
             Ok(count <= max)
         })?;
@@ -121,12 +114,7 @@ impl View<'_> {
     }
 
     /// At most `max` unspent coins that one transaction paid to a lock.
-    pub(in crate::store) fn unspent_of(
-        &self,
-        lock: &LockHash,
-        txid: Txid,
-        max: usize,
-    ) -> Result<Vec<(OutPoint, Coin)>> {
+    pub(super) fn unspent_of(&self, lock: &LockHash, txid: Txid, max: usize) -> Result<Vec<(OutPoint, Coin)>> {
         let tag = self.tag(lock);
         let from = records::unspent_key(tag, &OutPoint { txid, index: 0 });
         let to = records::unspent_key(tag, &OutPoint { txid, index: u32::MAX });
@@ -142,7 +130,7 @@ impl View<'_> {
         max: usize,
     ) -> Result<(Vec<(OutPoint, Coin)>, bool)> {
         let mut outpoints = Vec::new();
-        self.inner.walk(Table::Unspent, range, |key, (): ()| {
+        self.index.walk(Table::Unspent, range, |key, (): ()| {
             let outpoint = key.get(LockTag::SIZE..).and_then(records::outpoint_of);
             let outpoint = outpoint.ok_or_else(|| odd_key(Table::Unspent, key))?;
             if after != Some(&outpoint) {
@@ -166,7 +154,7 @@ impl View<'_> {
 
     pub fn coins<E: From<StoreError>>(&self, mut visit: impl FnMut(OutPoint, Coin) -> Result<(), E>) -> Result<(), E> {
         let mut outcome = Ok(());
-        self.inner.walk(Table::Coins, Range::of_prefix(&[], &None), |key, coin| {
+        self.index.walk(Table::Coins, Range::of_prefix(&[], &None), |key, coin| {
             let outpoint = records::outpoint_of(key).ok_or_else(|| odd_key(Table::Coins, key))?;
             outcome = visit(outpoint, coin);
             Ok(outcome.is_ok())
@@ -175,7 +163,7 @@ impl View<'_> {
     }
 
     pub fn active_height(&self, hash: &BlockHash) -> Result<Height, QueryError> {
-        self.inner.active_height(hash)?.ok_or(QueryError::NotActive { hash: *hash })
+        self.index.active_height(hash)?.ok_or(QueryError::NotActive { hash: *hash })
     }
 
     /// The history of a lock in the blocks of `heights`, oldest first, and whether there is more. Returns `max` rows,
@@ -196,8 +184,8 @@ impl View<'_> {
     }
 
     /// What the coinbase of a block paid to a lock.
-    pub(in crate::store) fn coinbase_row(&self, lock: &LockHash, height: Height) -> Result<Option<HistoryRow>> {
-        self.inner.read(Table::History, &records::history_key(self.tag(lock), TransactionPlace { height, position: 0 }))
+    pub(super) fn coinbase_row(&self, lock: &LockHash, height: Height) -> Result<Option<HistoryRow>> {
+        self.index.read(Table::History, &records::history_key(self.tag(lock), TransactionPlace { height, position: 0 }))
     }
 
     /// The history of a lock, newest first: at most `max` rows before a place, or before the end.
@@ -238,7 +226,7 @@ impl View<'_> {
     }
 
     fn tag(&self, lock: &LockHash) -> LockTag {
-        self.inner.tag_key.tag(lock)
+        self.index.tag_key().tag(lock)
     }
 
     fn walk_history(
@@ -246,14 +234,14 @@ impl View<'_> {
         range: Range<'_>,
         mut visit: impl FnMut(TransactionPlace, HistoryRow) -> bool,
     ) -> Result<()> {
-        self.inner.walk(Table::History, range, |key, row| {
+        self.index.walk(Table::History, range, |key, row| {
             let place = records::history_place(key).ok_or_else(|| odd_key(Table::History, key))?;
             Ok(visit(place, row))
         })
     }
 }
 
-pub(in crate::store) fn odd_key(table: Table, key: &[u8]) -> StoreError {
+pub(super) fn odd_key(table: Table, key: &[u8]) -> StoreError {
     damaged(&format!("key {} of the index's table {:?} is invalid", hex::encode(key), table.name()))
 }
 

@@ -2,17 +2,18 @@
 //! transactions of a block one by one must not have it decoded each time.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
+use tally_primitives::sync::lock;
 
 const RECENT_BLOCKS: usize = 4;
 
 /// The oldest first.
 #[derive(Default)]
-pub(in crate::store) struct RecentBlocks(VecDeque<RecentBlock>);
+pub struct RecentBlocks(Mutex<VecDeque<RecentBlock>>);
 
 struct RecentBlock {
     hash: BlockHash,
@@ -23,35 +24,37 @@ struct RecentBlock {
 
 impl RecentBlocks {
     pub fn block(&self, hash: &BlockHash) -> Option<Arc<Block>> {
-        self.find(hash).map(|recent| Arc::clone(&recent.block))
+        find(&mut lock(&self.0), hash).map(|recent| Arc::clone(&recent.block))
     }
 
     pub fn undo(&self, hash: &BlockHash) -> Option<Arc<BlockUndo>> {
-        self.find(hash)?.undo.clone()
+        find(&mut lock(&self.0), hash)?.undo.clone()
     }
 
-    pub fn add_block(&mut self, hash: BlockHash, block: &Arc<Block>) {
-        if self.find(&hash).is_some() {
+    pub fn add_block(&self, hash: BlockHash, block: &Arc<Block>) {
+        let mut blocks = lock(&self.0);
+        if find(&mut blocks, &hash).is_some() {
             return;
         }
-        if self.0.len() == RECENT_BLOCKS {
-            self.0.pop_front();
+
+        if blocks.len() == RECENT_BLOCKS {
+            blocks.pop_front();
         }
-        self.0.push_back(RecentBlock { hash, block: Arc::clone(block), undo: None });
+        blocks.push_back(RecentBlock { hash, block: Arc::clone(block), undo: None });
     }
 
     /// Undo data stays only as long as its block.
-    pub fn add_undo(&mut self, hash: &BlockHash, undo: &Arc<BlockUndo>) {
-        if let Some(recent) = self.0.iter_mut().find(|recent| recent.hash == *hash) {
+    pub fn add_undo(&self, hash: &BlockHash, undo: &Arc<BlockUndo>) {
+        if let Some(recent) = find(&mut lock(&self.0), hash) {
             recent.undo = Some(Arc::clone(undo));
         }
     }
 
-    pub fn clear(&mut self) {
-        self.0.clear();
+    pub fn clear(&self) {
+        lock(&self.0).clear();
     }
+}
 
-    fn find(&self, hash: &BlockHash) -> Option<&RecentBlock> {
-        self.0.iter().find(|recent| recent.hash == *hash)
-    }
+fn find<'a>(blocks: &'a mut VecDeque<RecentBlock>, hash: &BlockHash) -> Option<&'a mut RecentBlock> {
+    blocks.iter_mut().find(|recent| recent.hash == *hash)
 }

@@ -9,9 +9,10 @@ use tally_node_core::chain::store::IndexRecord;
 use tally_primitives::hash::{BlockHash, Txid};
 
 use super::query::odd_key;
+use crate::store::Store;
+use crate::store::damage::Result;
 use crate::store::index::engine::{Range, Table, end_of};
 use crate::store::index::records::{self, Content, TransactionPlace};
-use crate::store::{Result, Store};
 
 /// Rows of one walk, which takes a few milliseconds. Between two walks, the store can write new blocks.
 const ROWS_AT_A_TIME: usize = if cfg!(test) { 4 } else { 10_000 };
@@ -71,9 +72,9 @@ impl IdScan<'_> {
                 ControlFlow::Continue(())
             };
 
-            let _no_commit = store.inner.read_meta();
+            let _no_commit = store.parts.index.read_meta();
             let range = Range { from: &from, to: end.as_deref(), backwards: false };
-            store.inner.index.range(table, range, &mut visit).map_err(|error| store.inner.engine_failed(error))?;
+            store.parts.index.walk_bytes(table, range, &mut visit)?;
         }
         Ok(FoundIds { ids: ids.into_iter().collect::<Result<_>>()?, is_complete: next.is_none() })
     }

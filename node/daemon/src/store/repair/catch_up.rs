@@ -3,16 +3,17 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use tally_node_core::chain::signatures::Verification;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::chain::{Chain, ChainError, Tip};
 use tally_primitives::params::Params;
-use tally_primitives::sync::lock;
 
+use crate::store::Store;
+use crate::store::damage::{Result, hit};
 use crate::store::flat::Place;
+use crate::store::index::Index;
 use crate::store::index::engine::Table;
-use crate::store::write::threads::{DELAY, StoreWriter};
-use crate::store::{Result, Store, hit};
+use crate::store::write::schedule::DELAY;
+use crate::store::write::threads::StoreWriter;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CaughtUp {
@@ -37,57 +38,55 @@ impl From<StoreError> for CatchUpError {
     }
 }
 
-impl Store {
-    /// Connects all blocks that are stored but not connected. `progress` receives the height of the tip and of the best
-    /// header. `Break` stops it.
-    pub fn catch_up(
-        &self,
-        params: &Arc<Params>,
-        mut progress: impl FnMut(u64, u64) -> ControlFlow<()>,
-    ) -> Result<CaughtUp, CatchUpError> {
-        let mut chain = Chain::open_with(Arc::clone(params), Box::new(self.clone()), self.verification())?;
-        // Normal priority: without a running node, no peers have to wait.
-        let (writer, mut failure) = StoreWriter::start(self.clone(), DELAY, 0)
-            .map_err(|error| StoreError::Io { action: "start a thread".to_owned(), reason: error.to_string() })?;
-        let mut flow = ControlFlow::Continue(());
-        while flow.is_continue() && chain.activation_pending() {
-            hit("rebuild.connect")?;
-            for rejection in chain.connect_stored()?.rejected {
-                tracing::warn!(hash = %rejection.hash, error = %rejection.error, "a stored block breaks a rule");
-            }
-            hand_over(&mut chain, &writer)?;
-            if let Ok(error) = failure.try_recv() {
-                return Err(error.into());
-            }
-            flow = progress(chain.tip().height.get().into(), chain.best_header().height.get().into());
-        }
-        if let Some(disagreement) = chain.verifier().take_disagreement() {
-            tracing::error!("{disagreement}");
-            *lock(&self.inner.verification) = Verification::OneByOne;
-        }
+/// Connects all blocks that are stored but not connected. `progress` receives the height of the tip and of the best
+/// header. `Break` stops it.
+pub fn catch_up(
+    store: &Store,
+    params: &Arc<Params>,
+    mut progress: impl FnMut(u64, u64) -> ControlFlow<()>,
+) -> Result<CaughtUp, CatchUpError> {
+    let mut chain = Chain::open_with(Arc::clone(params), Box::new(store.clone()), store.verification())?;
+    // Normal priority: without a running node, no peers have to wait.
+    let (writer, mut failure) = StoreWriter::start(store.clone(), DELAY, 0)
+        .map_err(|error| StoreError::Io { action: "start a thread".to_owned(), reason: error.to_string() })?;
 
-        chain.flush();
+    let mut flow = ControlFlow::Continue(());
+    while flow.is_continue() && chain.activation_pending() {
+        hit("rebuild.connect")?;
+        for rejection in chain.connect_stored()?.rejected {
+            tracing::warn!(hash = %rejection.hash, error = %rejection.error, "a stored block breaks a rule");
+        }
         hand_over(&mut chain, &writer)?;
-        if !self.settle() {
-            let panicked = || StoreError::Io {
-                action: "continue writing".to_owned(),
-                reason: "its thread has panicked".to_owned(),
-            };
-            return Err(failure.try_recv().unwrap_or_else(|_| panicked()).into());
+        if let Ok(error) = failure.try_recv() {
+            return Err(error.into());
         }
-        if flow.is_break() { Err(CatchUpError::Stopped) } else { Ok(self.caught_up(&chain)?) }
+        flow = progress(chain.tip().height.get().into(), chain.best_header().height.get().into());
     }
 
-    fn caught_up(&self, chain: &Chain) -> Result<CaughtUp> {
-        let mut blocks = 0;
-        self.inner.for_each(Table::Places, b"b", |_, _: Place| {
-            blocks += 1;
-            Ok(())
-        })?;
-        let entries = chain.index().ids().map(|id| chain.index().get(id));
-        let usable = entries.filter(|entry| entry.linked && !entry.is_invalid()).count() as u64;
-        Ok(CaughtUp { blocks, unusable: blocks.saturating_sub(usable), tip: chain.tip() })
+    if let Some(disagreement) = chain.verifier().take_disagreement() {
+        tracing::error!("{disagreement}");
+        store.note_batch_disagreed();
     }
+
+    chain.flush();
+    hand_over(&mut chain, &writer)?;
+    if !store.settle() {
+        let panicked =
+            || StoreError::Io { action: "continue writing".to_owned(), reason: "its thread has panicked".to_owned() };
+        return Err(failure.try_recv().unwrap_or_else(|_| panicked()).into());
+    }
+    if flow.is_break() { Err(CatchUpError::Stopped) } else { Ok(count_blocks(&store.parts.index, &chain)?) }
+}
+
+fn count_blocks(index: &Index, chain: &Chain) -> Result<CaughtUp> {
+    let mut blocks = 0;
+    index.for_each(Table::Places, b"b", |_, _: Place| {
+        blocks += 1;
+        Ok(())
+    })?;
+    let entries = chain.index().ids().map(|id| chain.index().get(id));
+    let usable = entries.filter(|entry| entry.linked && !entry.is_invalid()).count() as u64;
+    Ok(CaughtUp { blocks, unusable: blocks.saturating_sub(usable), tip: chain.tip() })
 }
 
 fn hand_over(chain: &mut Chain, writer: &StoreWriter) -> Result<()> {

@@ -1,6 +1,29 @@
-//! Repair.
+//! Finishes what a kill has interrupted, finds damage, and replaces what is lost.
+//!
+//! Each kind of damage has its repair: a block is downloaded again, undo data are computed from the blocks, and a
+//! damaged index is rebuilt as a whole. All of this is functions and not methods of the store, so a module that repairs
+//! has to import them.
+//!
+//! | module | what |
+//! |---|---|
+//! | `check` | reads all of the index or of the flat files |
+//! | `lost` | the list of blocks and undo data that are damaged |
+//! | `undo` | computes lost undo data |
+//! | `recover` | after a kill, first: enters the blocks that only the files have into the index |
+//! | `catch_up` | after a kill, second: connects these blocks |
+//! | `validate` | applies all consensus rules to the stored chain again |
 
-pub mod catch_up;
-pub mod check;
+mod catch_up;
+mod check;
+mod lost;
 mod recover;
-pub mod validate;
+mod undo;
+mod validate;
+
+pub use self::catch_up::{CatchUpError, CaughtUp, catch_up};
+pub use self::check::{CheckReport, check_bodies, check_coins, check_index};
+pub use self::lost::{DroppedRecords, drop_damaged, missing_blocks, report_damaged};
+pub(super) use self::recover::recover;
+pub(super) use self::undo::compute_undo;
+pub use self::undo::undo_made_again;
+pub use self::validate::{ValidationError, validate, validate_up_to};

@@ -8,51 +8,53 @@ use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
+use super::lost::recall_lost;
+use crate::store::damage::{Result, hit};
 use crate::store::flat::search::ScanReport;
-use crate::store::flat::{Found, Kind};
+use crate::store::flat::{Found, RecordId};
+use crate::store::index::Index;
 use crate::store::index::engine::{IndexBatch, Table};
 use crate::store::index::records::{self, Meta, Rebuilding};
-use crate::store::{Inner, Result, Store, hit};
+use crate::store::{Parts, Store};
 
 /// Number of writes in one transaction while the block files are searched.
 const BATCH_WRITES: usize = 10_000;
 
-impl Store {
-    /// Adds new records of the flat files to the index, and removes a torn one at the end.
-    pub fn recover(&self) -> Result<ScanReport> {
-        hit("recover.before")?;
-        let inner = self.inner.as_ref();
-        let mut meta = self.meta();
+/// Adds new records of the flat files to the index, and removes a torn one at the end.
+pub fn recover(store: &Store) -> Result<ScanReport> {
+    let Parts { files, index, .. } = store.parts.as_ref();
+    hit("recover.before")?;
 
-        let mut adoption =
-            Adoption { inner, batch: IndexBatch::default(), adopted: BTreeMap::new(), orphans: BTreeMap::new() };
-        let mut report = inner.blocks.recover(meta.blocks_end, |found: Found| {
-            adoption.take_block(&found)?;
-            if adoption.batch.len() >= BATCH_WRITES {
-                inner.commit(std::mem::take(&mut adoption.batch), meta.clone())?;
-                adoption.adopted.clear();
-            }
-            Ok::<_, StoreError>(())
-        })?;
-        let undo = inner.undo.recover(meta.undo_end, |found: Found| adoption.take_undo(&found))?;
-        report.records += undo.records;
-        report.damaged_bytes += undo.damaged_bytes;
-        report.cut_bytes += undo.cut_bytes;
-
-        let batch = adoption.batch;
-        meta = Meta { rebuilding: Rebuilding::No, ..inner.meta_now() };
-        if !batch.is_empty() || *inner.read_meta() != meta {
-            inner.commit(batch, meta)?;
+    let before = index.meta();
+    let mut adoption =
+        Adoption { index, batch: IndexBatch::default(), adopted: BTreeMap::new(), orphans: BTreeMap::new() };
+    let mut report = files.blocks.recover(before.blocks_end, |found: Found| {
+        adoption.take_block(&found)?;
+        if adoption.batch.len() >= BATCH_WRITES {
+            index.commit(std::mem::take(&mut adoption.batch), before.clone())?;
+            adoption.adopted.clear();
         }
-        inner.recall_lost()?;
-        hit("recover.after")?;
-        Ok(report)
+        Ok::<_, StoreError>(())
+    })?;
+
+    let undo = files.undo.recover(before.undo_end, |found: Found| adoption.take_undo(&found))?;
+    report.records += undo.records;
+    report.damaged_bytes += undo.damaged_bytes;
+    report.cut_bytes += undo.cut_bytes;
+
+    let after = Meta { rebuilding: Rebuilding::No, ..store.meta_now() };
+    if !adoption.batch.is_empty() || *index.read_meta() != after {
+        index.commit(adoption.batch, after)?;
     }
+
+    recall_lost(store)?;
+    hit("recover.after")?;
+    Ok(report)
 }
 
 /// Records of the flat files on their way into the index.
 struct Adoption<'a> {
-    inner: &'a Inner,
+    index: &'a Index,
     batch: IndexBatch,
     /// Headers in the batch.
     adopted: BTreeMap<BlockHash, IndexRecord>,
@@ -62,7 +64,7 @@ struct Adoption<'a> {
 
 impl Adoption<'_> {
     fn header(&self, hash: &BlockHash) -> Result<Option<IndexRecord>> {
-        self.adopted.get(hash).map_or_else(|| self.inner.header(hash), |record| Ok(Some(record.clone())))
+        self.adopted.get(hash).map_or_else(|| self.index.header(hash), |record| Ok(Some(record.clone())))
     }
 
     fn put_header(&mut self, hash: BlockHash, record: IndexRecord) {
@@ -75,11 +77,11 @@ impl Adoption<'_> {
         let Some(header) = found.payload.first_chunk().map(Header::from_bytes) else {
             return Ok(());
         };
-        let genesis = self.inner.read_meta().genesis;
-        self.batch.put_record(Table::Places, records::place_key(Kind::Block, &found.hash), &found.place);
+        let genesis = self.index.read_meta().genesis;
+        self.batch.put_record(Table::Places, records::place_key(RecordId::block(&found.hash)), &found.place);
         let mut next = vec![(found.hash, header)];
         while let Some((hash, header)) = next.pop() {
-            let known = self.inner.header(&hash)?;
+            let known = self.index.header(&hash)?;
             let height = match &known {
                 Some(record) => Some(record.height),
                 None if hash == genesis => Some(Height::GENESIS),
@@ -103,7 +105,7 @@ impl Adoption<'_> {
     /// Undo data are only written for valid blocks. So a block that has them counts as connected, and its signatures
     /// are not verified again.
     fn take_undo(&mut self, found: &Found) -> Result<()> {
-        self.batch.put_record(Table::Places, records::place_key(Kind::Undo, &found.hash), &found.place);
+        self.batch.put_record(Table::Places, records::place_key(RecordId::undo(&found.hash)), &found.place);
         if let Some(record) = self.header(&found.hash)?.filter(|record| record.status == BlockStatus::Stored) {
             self.put_header(found.hash, IndexRecord { status: BlockStatus::Connected, ..record });
         }

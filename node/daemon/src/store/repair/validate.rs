@@ -7,7 +7,8 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Height, Timestamp};
 
-use crate::store::{Store, damaged};
+use crate::store::Store;
+use crate::store::damage::damaged;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValidationError {
@@ -25,63 +26,61 @@ pub enum ValidationError {
     Store(#[from] StoreError),
 }
 
-impl Store {
-    /// Gives the active chain to a [`Validator`], and compares the two UTXO sets. Returns the height of the tip.
-    pub fn validate(&self, params: &Params, progress: impl FnMut(u64, u64)) -> Result<Height, ValidationError> {
-        let genesis = self.meta().genesis;
-        let tip = self.view().tip().unwrap_or(genesis);
-        self.validate_up_to(tip, params, progress)
+/// Gives the active chain to a [`Validator`], and compares the two UTXO sets. Returns the height of the tip.
+pub fn validate(store: &Store, params: &Params, progress: impl FnMut(u64, u64)) -> Result<Height, ValidationError> {
+    let genesis = store.meta().genesis;
+    let tip = store.view().tip().unwrap_or(genesis);
+    validate_up_to(store, tip, params, progress)
+}
+
+/// The same for the branch that ends with `last`. After a kill, the index may not have connected it yet.
+pub fn validate_up_to(
+    store: &Store,
+    last: BlockHash,
+    params: &Params,
+    mut progress: impl FnMut(u64, u64),
+) -> Result<Height, ValidationError> {
+    if let Some(snapshot) = store.meta().snapshot {
+        return Err(ValidationError::Snapshot(snapshot.height));
+    }
+    if store.blocks_from() > Height::GENESIS {
+        return Err(ValidationError::Pruned(store.blocks_from()));
     }
 
-    /// The same for the branch that ends with `last`. After a kill, the index may not have connected it yet.
-    pub fn validate_up_to(
-        &self,
-        last: BlockHash,
-        params: &Params,
-        mut progress: impl FnMut(u64, u64),
-    ) -> Result<Height, ValidationError> {
-        if let Some(snapshot) = self.meta().snapshot {
-            return Err(ValidationError::Snapshot(snapshot.height));
-        }
-        if self.blocks_from() > Height::GENESIS {
-            return Err(ValidationError::Pruned(self.blocks_from()));
-        }
+    let branch = branch_to(store, last)?;
+    let total = branch.len() as u64;
+    let mut validator = Validator::new(params);
+    let mut height = Height::GENESIS;
+    for hash in branch {
+        height = height.next();
+        let block = store.block_once(&hash)?.ok_or(ValidationError::Missing(height))?;
 
-        let branch = self.branch_to(last)?;
-        let total = branch.len() as u64;
-        let mut validator = Validator::new(params);
-        let mut height = Height::GENESIS;
-        for hash in branch {
-            height = height.next();
-            let block = self.block_once(&hash)?.ok_or(ValidationError::Missing(height))?;
-
-            // HDR-06 is about the node's clock when the block arrived, and the store does not know that time.
-            let verdict = validator.connect_block(&block, Timestamp::from_seconds(block.header.time));
-            verdict.map_err(|error| ValidationError::Rule { height, hash, error: Box::new(error) })?;
-            progress(height.get().into(), total);
-        }
-
-        let mut stats = CoinStats::default();
-        for (outpoint, coin) in validator.coins() {
-            stats.insert(outpoint, coin);
-        }
-        if stats == self.stats() { Ok(height) } else { Err(ValidationError::OtherCoins) }
+        // HDR-06 is about the node's clock when the block arrived, and the store does not know that time.
+        let verdict = validator.connect_block(&block, Timestamp::from_seconds(block.header.time));
+        verdict.map_err(|error| ValidationError::Rule { height, hash, error: Box::new(error) })?;
+        progress(height.get().into(), total);
     }
 
-    /// The blocks above genesis up to `last`, lowest first.
-    fn branch_to(&self, last: BlockHash) -> Result<Vec<BlockHash>, StoreError> {
-        let genesis = self.meta().genesis;
-        let mut branch = Vec::new();
-        let mut hash = last;
-        while hash != genesis {
-            let record = self.inner.header(&hash)?.ok_or_else(|| damaged(&format!("block {hash} has no header")))?;
-            branch.push(hash);
-            hash = record.header.prev_block;
-        }
-
-        branch.reverse();
-        Ok(branch)
+    let mut stats = CoinStats::default();
+    for (outpoint, coin) in validator.coins() {
+        stats.insert(outpoint, coin);
     }
+    if stats == store.stats() { Ok(height) } else { Err(ValidationError::OtherCoins) }
+}
+
+/// The blocks above genesis up to `last`, lowest first.
+fn branch_to(store: &Store, last: BlockHash) -> Result<Vec<BlockHash>, StoreError> {
+    let genesis = store.meta().genesis;
+    let mut branch = Vec::new();
+    let mut hash = last;
+    while hash != genesis {
+        let record = store.parts.index.header(&hash)?.ok_or_else(|| damaged(&format!("block {hash} has no header")))?;
+        branch.push(hash);
+        hash = record.header.prev_block;
+    }
+
+    branch.reverse();
+    Ok(branch)
 }
 
 #[cfg(test)]

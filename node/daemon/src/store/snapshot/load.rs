@@ -18,6 +18,7 @@ use super::{Head, Progress, Result, SNAPSHOT_VERSION, SnapshotError};
 use crate::store::directory::permissions::act_as_owner;
 use crate::store::directory::{INDEX_DIRECTORY, RULES_FILE};
 use crate::store::flat::Kind;
+use crate::store::flat::{Appended, RecordId};
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records::{self, Meta, Rebuilding, SnapshotBase};
 use crate::store::open::closed_store::{delete_index, engine_of_index, flat_files, remove_if_there};
@@ -122,7 +123,7 @@ struct Loading {
 impl Loading {
     fn run(&mut self, params: &Arc<Params>, now: Timestamp, progress: Progress<'_>) -> Result<()> {
         let unfinished = Meta { rebuilding: Rebuilding::Searching, ..self.store.meta() };
-        self.store.inner.commit(IndexBatch::default(), unfinished)?;
+        self.store.parts.index.commit(IndexBatch::default(), unfinished)?;
         self.put_genesis(params)?;
         let first = self.read_headers(params, now)?;
         let stats = self.read_coins(first, progress)?;
@@ -135,11 +136,12 @@ impl Loading {
         let genesis = params.genesis();
         let hash = genesis.hash();
         self.put_header(&hash, genesis.header, Height::GENESIS);
-        let inner = &self.store.inner;
-        let body = inner.blocks.append(&hash, &encode::encode(&genesis))?;
-        let undo = inner.undo.append(&hash, &encode::encode(&BlockUndo::default()))?;
-        for (kind, place) in [(Kind::Block, body), (Kind::Undo, undo)] {
-            self.batch.put_record(Table::Places, records::place_key(kind, &hash), &place);
+
+        let files = &self.store.parts.files;
+        let body = files.append(RecordId::block(&hash), &encode::encode(&genesis))?;
+        let undo = files.append(RecordId::undo(&hash), &encode::encode(&BlockUndo::default()))?;
+        for Appended { record, place } in [body, undo] {
+            self.batch.put_record(Table::Places, records::place_key(record), &place);
         }
         Ok(())
     }
@@ -199,7 +201,7 @@ impl Loading {
                 last = Some(*outpoint);
                 stats.insert(outpoint, coin);
                 self.batch.put_record(Table::Coins, records::outpoint_key(outpoint), coin);
-                let lock = self.store.inner.tag_key.tag(&coin.output.lock);
+                let lock = self.store.parts.index.tag_key().tag(&coin.output.lock);
                 self.batch.put_record(Table::Unspent, records::unspent_key(lock, outpoint), &());
             }
             self.commit()?;
@@ -219,9 +221,8 @@ impl Loading {
 
     /// Marks the store as complete: all checks have passed.
     fn finish(&mut self, stats: &CoinStats) -> Result<()> {
-        let inner = &self.store.inner;
-        inner.blocks.sync()?;
-        inner.undo.sync()?;
+        self.store.parts.files.sync()?;
+
         let Head { block, height, digest, .. } = self.head;
         let meta = Meta {
             tip: Some(block),
@@ -229,14 +230,13 @@ impl Loading {
             rebuilding: Rebuilding::No,
             blocks_from: height.next(),
             snapshot: Some(SnapshotBase { block, height, digest }),
-            ..inner.meta_now()
+            ..self.store.meta_now()
         };
-        Ok(inner.commit(std::mem::take(&mut self.batch), meta)?)
+        Ok(self.store.parts.index.commit(std::mem::take(&mut self.batch), meta)?)
     }
 
     fn commit(&mut self) -> Result<()> {
-        let inner = &self.store.inner;
-        Ok(inner.commit(std::mem::take(&mut self.batch), inner.meta_now())?)
+        Ok(self.store.parts.index.commit(std::mem::take(&mut self.batch), self.store.meta_now())?)
     }
 }
 

@@ -15,6 +15,7 @@ use super::chunks::{COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADE
 use super::{Head, SnapshotError, coins_at, load, write};
 use crate::store::index::engine::{Engine, IndexBatch};
 use crate::store::open::problem::Gap;
+use crate::store::repair::{check_bodies, check_index};
 use crate::store::tests::{DiskChain, busy_chain, config, gap_of};
 use crate::store::{Store, StoreConfig};
 
@@ -80,8 +81,8 @@ fn a_loaded_snapshot_connects_further_blocks() {
         assert_eq!(bench.load(&file, &name).unwrap(), head);
         let opened = Store::open(&bench.config(&name)).unwrap();
         assert_eq!(opened.rebuild, None);
-        opened.store.check_index().unwrap();
-        opened.store.check_bodies(|_, _| {}).unwrap();
+        check_index(&opened.store).unwrap();
+        check_bodies(&opened.store, |_, _| {}).unwrap();
         assert_eq!(opened.store.coin_stats().unwrap(), figures);
         assert_eq!(opened.store.blocks_from(), head.height.next());
         assert_eq!(opened.store.meta().snapshot.map(|base| (base.block, base.digest)), Some((head.block, head.digest)));
@@ -94,7 +95,7 @@ fn a_loaded_snapshot_connects_further_blocks() {
         }
         assert_eq!(disk.chain.tip(), bench.full.chain.tip());
         assert_eq!(disk.chain.coin_stats(), bench.full.chain.coin_stats());
-        disk.store.check_index().unwrap();
+        check_index(&disk.store).unwrap();
     }
 }
 
@@ -346,7 +347,7 @@ fn coins_are_looked_at_while_the_index_changes() {
     let writing = store.clone();
     std::thread::spawn(move || {
         while done.send(()).is_ok() {
-            writing.inner.commit(IndexBatch::default(), writing.inner.meta_now()).unwrap();
+            writing.parts.index.commit(IndexBatch::default(), writing.meta_now()).unwrap();
         }
     });
     let (told, answer) = mpsc::channel();

@@ -13,9 +13,10 @@ use tally_primitives::units::Height;
 
 use super::chunks::{COINS, ChunkWriter, HEAD, HEADERS};
 use super::{Head, Progress, Result, SNAPSHOT_VERSION, SnapshotError};
+use crate::store::Store;
+use crate::store::damage::damaged;
 use crate::store::index::records::Meta;
 use crate::store::read::query::View;
-use crate::store::{Store, damaged};
 
 const HEADERS_PER_CHUNK: usize = 2_000;
 /// About 160 KB.

@@ -2,15 +2,16 @@
 
 use tally_node_core::chain::store::{ChainStore, StoreError};
 use tally_node_core::testing::{self, branch_on, lock_of, rich_key};
-use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 use crate::store::flat::Kind;
+use crate::store::flat::RecordId;
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records;
 use crate::store::open::problem::Gap;
+use crate::store::repair::{check_bodies, check_index};
 use crate::store::{OpenError, Store, StoreConfig};
 
 #[test]
@@ -58,7 +59,7 @@ fn a_shortened_block_file_can_come_back() {
     let directory = TempDir::new().unwrap();
     let mut disk = DiskChain::open(directory.path());
     disk.mine(8);
-    let end = disk.store.inner.blocks.end();
+    let end = disk.store.parts.files.blocks.end();
     drop(disk);
     let path = directory.path().join("blocks").join(Kind::Block.file_name(end.file));
     let file = std::fs::OpenOptions::new().write(true).open(&path).unwrap();
@@ -66,14 +67,14 @@ fn a_shortened_block_file_can_come_back() {
     file.set_len(end.offset - 1).unwrap();
 
     let mut disk = DiskChain::open(directory.path());
-    assert_eq!(disk.store.take_damaged(), [(Kind::Block, disk.chain.tip().hash)]);
+    assert_eq!(disk.store.damage().take_lost(), [RecordId::block(&disk.chain.tip().hash)]);
     disk.mine(1);
     drop(disk);
 
     std::fs::write(&path, whole).unwrap();
     let disk = DiskChain::open(directory.path());
     assert_eq!(disk.chain.tip().height, Height::new(9));
-    disk.store.check_bodies(|_, _| {}).unwrap();
+    check_bodies(&disk.store, |_, _| {}).unwrap();
 }
 
 /// The same path as for too many open files, or a disk that cannot be read.
@@ -101,8 +102,8 @@ fn the_coin_sets_hash_reveals_a_missing_coin() {
     let (outpoint, _) = opened.store.view().unspent(&lock_of(&rich_key()), None, 100).unwrap().0[0];
     let mut batch = IndexBatch::default();
     batch.remove(Table::Coins, records::outpoint_key(&outpoint));
-    opened.store.inner.index.commit(&batch).unwrap();
-    let error = opened.store.check_index().unwrap_err();
+    opened.store.parts.index.engine().commit(&batch).unwrap();
+    let error = check_index(&opened.store).unwrap_err();
     assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
     drop(opened);
     rebuilt(open(directory.path()));
@@ -120,7 +121,7 @@ fn a_damaged_block_only_costs_its_descendants() {
         .map(|hash| disk.chain.block(&hash).unwrap().unwrap())
         .collect();
     let tip = disk.chain.tip();
-    let place = disk.store.inner.place(Kind::Block, &hash).unwrap().unwrap();
+    let place = disk.store.place(RecordId::block(&hash)).unwrap().unwrap();
     drop(disk);
     let path = directory.path().join("blocks").join(Kind::Block.file_name(place.file));
     let mut bytes = std::fs::read(&path).unwrap();
@@ -128,10 +129,10 @@ fn a_damaged_block_only_costs_its_descendants() {
     std::fs::write(&path, bytes).unwrap();
 
     let opened = open(directory.path());
-    assert!(lock(&opened.store.inner.damaged).is_empty());
+    assert!(opened.store.damage().lost().is_empty());
     assert_eq!(opened.store.block(&hash).unwrap(), None, "a damaged block counts as missing");
-    assert!(!lock(&opened.store.inner.damaged).is_empty());
-    assert!(opened.store.check_bodies(|_, _| {}).is_err());
+    assert!(!opened.store.damage().lost().is_empty());
+    assert!(check_bodies(&opened.store, |_, _| {}).is_err());
     drop(opened);
     let gap = gap_of(Store::open_for_reindex(&config(directory.path())));
     assert_eq!(gap, Gap::DamagedBlock { height: Height::new(6), hash, path });
@@ -149,7 +150,7 @@ fn a_damaged_block_only_costs_its_descendants() {
         disk.offer(&later);
     }
     assert_eq!(disk.chain.tip(), tip);
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
 }
 
 #[test]
@@ -161,7 +162,7 @@ fn a_damaged_side_block_is_stored_again() {
     let rivals = branch_on(&testing::params(), &genesis, Height::GENESIS, 2, 5);
     disk.offer(&rivals[0]);
     let hash = rivals[0].hash();
-    let place = disk.store.inner.place(Kind::Block, &hash).unwrap().unwrap();
+    let place = disk.store.place(RecordId::block(&hash)).unwrap().unwrap();
     drop(disk);
     let path = directory.path().join("blocks").join(Kind::Block.file_name(place.file));
     let mut bytes = std::fs::read(&path).unwrap();
@@ -172,10 +173,10 @@ fn a_damaged_side_block_is_stored_again() {
     // The longer branch cannot be connected without the lost body, but with it.
     disk.offer(&rivals[1]);
     assert_eq!(disk.chain.tip().height, Height::new(1));
-    assert!(!lock(&disk.store.inner.damaged).is_empty());
+    assert!(!disk.store.damage().lost().is_empty());
     disk.offer(&rivals[0]);
     assert_eq!(disk.chain.tip().hash, rivals[1].hash());
-    assert!(lock(&disk.store.inner.damaged).is_empty());
-    disk.store.check_bodies(|_, _| {}).unwrap();
-    disk.store.check_index().unwrap();
+    assert!(disk.store.damage().lost().is_empty());
+    check_bodies(&disk.store, |_, _| {}).unwrap();
+    check_index(&disk.store).unwrap();
 }

@@ -8,20 +8,28 @@
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use tally_node_core::chain::store::BlockUndo;
-use tally_primitives::hash::Txid;
+use tally_primitives::block::Block;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
-use crate::store::damage::{Cause, Failure};
+use crate::store::damage::{Result, damaged};
+use crate::store::index::Index;
 use crate::store::index::buffer::{Buffer, Change, Log, Move};
 use crate::store::index::engine::{IndexBatch, Table, Write, Writes, fetch_each};
 use crate::store::index::records::{self, Content, HistoryRow, LockTag, Meta, TagKey, TransactionPlace};
-use crate::store::{Inner, Result, damaged};
 
 /// The usual size of a row's key and value.
 const ROW_BYTES: usize = 60;
+
+/// A block, and the coins that it spends.
+pub(super) struct BlockWithUndo {
+    pub block: Arc<Block>,
+    pub undo: BlockUndo,
+}
 
 /// A transaction that joins the active chain or leaves it.
 #[derive(Clone, Copy)]
@@ -62,7 +70,7 @@ impl<T> ByHash<T> {
 }
 
 #[derive(Default)]
-pub(in crate::store) struct Rows<'a> {
+pub(super) struct Rows<'a> {
     /// The rows of the small tables.
     records: IndexBatch,
     coins: Vec<ByHash<(&'a OutPoint, &'a Change)>>,
@@ -75,42 +83,39 @@ pub(in crate::store) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    pub fn of(store: &Inner, buffer: &'a Buffer, log: Log, meta: &Meta) -> Result<Self> {
+    /// `read_block` is called for each block that has joined the active chain or left it.
+    pub fn of(
+        index: &Index,
+        buffer: &'a Buffer,
+        log: Log,
+        meta: &Meta,
+        read_block: impl Fn(&BlockHash) -> Result<BlockWithUndo>,
+    ) -> Result<Self> {
         let mut rows = Self { transactions: Vec::with_capacity(log.transactions), ..Self::default() };
         // A usual payment has two outputs, and one or two inputs.
         rows.history.reserve(4 * log.transactions);
 
-        store.describe(&mut rows.records, meta);
-        for ((kind, hash), place) in &buffer.places {
-            rows.records.put_record(Table::Places, records::place_key(*kind, hash), place);
+        index.describe(&mut rows.records, meta);
+        for (record, place) in &buffer.places {
+            rows.records.put_record(Table::Places, records::place_key(*record), place);
         }
         for record in log.headers {
             rows.records.put_record(Table::Headers, record.header.hash().as_bytes(), &record);
         }
         for step in log.moves {
-            rows.add_block(store, &step)?;
+            rows.add_block(index.tag_key(), &step, &read_block(&step.hash)?)?;
         }
 
         rows.records.sort();
         rows.sort_transactions();
         rows.sort_history();
-        rows.add_coins(&store.tag_key, buffer);
+        rows.add_coins(index.tag_key(), buffer);
         Ok(rows)
     }
 
-    fn add_block(&mut self, store: &Inner, step: &Move) -> Result<()> {
+    fn add_block(&mut self, key: &TagKey, step: &Move, moved: &BlockWithUndo) -> Result<()> {
         let Move { hash, is_connected, .. } = *step;
-        let missing = |what: &str| {
-            let reason = format!("the {what} of block {hash} is damaged or missing");
-            store.note_failure(Failure { cause: Cause::DamagedNewBlock, reason: reason.clone() });
-            damaged(&reason)
-        };
-        let block = store.block_once(&hash)?.ok_or_else(|| missing("body"))?;
-        let undo = match block.transactions.len() {
-            // A block with nothing but a coinbase spends no coins.
-            1 => BlockUndo::default(),
-            _ => store.undo(&hash)?.ok_or_else(|| missing("undo"))?,
-        };
+        let BlockWithUndo { block, undo } = moved;
 
         let height = block.transactions.first().and_then(Transaction::coinbase_height);
         let height = height.ok_or_else(|| damaged(&format!("block {hash} has no coinbase with a height")))?;
@@ -128,7 +133,7 @@ impl<'a> Rows<'a> {
             }
 
             let known = step.txids.get(position as usize).copied();
-            self.add_transfers(&store.tag_key, transaction, spent);
+            self.add_transfers(key, transaction, spent);
             self.transactions.push(MovedTransaction {
                 txid: known.unwrap_or_else(|| transaction.txid()),
                 place: TransactionPlace { height, position },

@@ -152,7 +152,7 @@ async fn explore(
         _ => reply.refuse(Failure::unknown(format!("There is no page {path}."))),
     };
     if let Some(FoundDamage(what)) = response.extensions().get() {
-        app.context.store.suspect(what);
+        app.context.store.damage().suspect(what);
     }
     response
 }

@@ -34,10 +34,10 @@ fn fill(cache_bytes: usize) -> (Vec<usize>, usize) {
     let mut capacity = 0;
 
     for step in 0.. {
-        buffers.current.add(&change_set(step), Vec::new(), Default::default());
+        buffers.current.add(&change_set(step), &[], Default::default());
         capacity = capacity.max(buffers.current.coins.capacity());
         if buffers.current.is_full(cache_bytes) {
-            flushed.push(buffers.take().unwrap().0.coins.len());
+            flushed.push(buffers.take().unwrap().changes.coins.len());
         }
         if flushed.len() == 3 {
             break;
@@ -66,7 +66,7 @@ fn a_map_that_has_doubled_takes_no_more_coins() {
 
     let mut steps = 0..;
     while !buffers.current.is_full(default_cache_bytes()) {
-        buffers.current.add(&change_set(steps.next().unwrap()), Vec::new(), Default::default());
+        buffers.current.add(&change_set(steps.next().unwrap()), &[], Default::default());
     }
     assert_eq!(buffers.current.coins.len(), 119_000);
 }
@@ -74,12 +74,12 @@ fn a_map_that_has_doubled_takes_no_more_coins() {
 #[test]
 fn a_quiet_node_gives_its_maps_back() {
     let mut buffers = Buffers::default();
-    buffers.current.add(&change_set(0), Vec::new(), Default::default());
+    buffers.current.add(&change_set(0), &[], Default::default());
 
     for _ in 0..4 {
         assert!(buffers.take().is_some());
         assert!(!buffers.current.is_full(1), "an empty buffer cannot be flushed");
-        buffers.current.add(&ChangeSet::default(), Vec::new(), Default::default());
+        buffers.current.add(&ChangeSet::default(), &[], Default::default());
     }
     assert_eq!(buffers.current.coins.capacity(), 0);
 }

@@ -8,6 +8,7 @@ use tally_node_core::testing;
 use tempfile::TempDir;
 
 use super::Shadow;
+use crate::store::repair::{catch_up, check_bodies, check_index};
 use crate::store::tests::{DiskChain, busy_chain, config, inspect};
 use crate::store::{Decision, Store};
 
@@ -32,7 +33,7 @@ fn a_copy_is_checked_and_the_original_stays() {
     // A kill has left a block that is not in the index.
     let disk = DiskChain::open(directory.path());
     let block = disk.next().build();
-    disk.store.inner.blocks.append(&block.hash(), &tally_primitives::encode::encode(&block)).unwrap();
+    disk.store.parts.files.blocks.append(&block.hash(), &tally_primitives::encode::encode(&block)).unwrap();
     assert_eq!((disk.chain.tip().hash, disk.chain.coin_stats()), (tip, stats));
     drop(disk);
     let before = content(directory.path());
@@ -41,10 +42,10 @@ fn a_copy_is_checked_and_the_original_stays() {
     let copy = shadow.config(&config(directory.path()));
     assert_eq!(inspect(&copy).unwrap(), Decision::Open);
     let store = Store::open(&copy).unwrap().store;
-    store.catch_up(&testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
+    catch_up(&store, &testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
     assert_eq!(store.tip().unwrap(), Some(block.hash()));
-    store.check_index().unwrap();
-    store.check_bodies(|_, _| {}).unwrap();
+    check_index(&store).unwrap();
+    check_bodies(&store, |_, _| {}).unwrap();
     let name = copy.directory.join("blocks").display().to_string();
     assert_eq!(shadow.translate(&name), directory.path().join("blocks").display().to_string());
     drop(store);

@@ -4,14 +4,15 @@ use std::sync::Arc;
 use tally_node_core::chain::store::ChainStore;
 use tally_node_core::testing::{self, add_block, branch_on, now};
 use tally_primitives::hash::BlockHash;
-use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
-use super::KEPT_BLOCKS;
+use super::{FileId, KEPT_BLOCKS, Pruner};
 use crate::store::flat::Kind;
+use crate::store::flat::RecordId;
 use crate::store::open::closed_store::is_pruned;
 use crate::store::open::problem::Gap;
+use crate::store::repair::{check_bodies, check_index};
 use crate::store::tests::{DiskChain, config, gap_of};
 use crate::store::{Opened, SecondStore, Store, StoreConfig};
 
@@ -34,7 +35,7 @@ fn hash_at(disk: &DiskChain, height: u32) -> BlockHash {
 fn pruned_chain(directory: &Path) -> DiskChain {
     let mut disk = DiskChain::on(open(directory).store);
     disk.mine(BLOCKS);
-    disk.store.prune().unwrap();
+    Pruner::new(&disk.store).prune().unwrap();
     disk
 }
 
@@ -46,11 +47,11 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
     assert!(from > 20 && from <= BLOCKS - KEPT_BLOCKS, "{from}");
     for height in 0..=BLOCKS {
         let hash = hash_at(&disk, height);
-        let has = |kind| disk.store.inner.place(kind, &hash).unwrap().is_some();
+        let has = |kind| disk.store.place(RecordId { kind, hash }).unwrap().is_some();
         assert_eq!(has(Kind::Block) && (height == 0 || has(Kind::Undo)), height >= from, "{height}");
     }
-    disk.store.check_index().unwrap();
-    disk.store.check_bodies(|_, _| {}).unwrap();
+    check_index(&disk.store).unwrap();
+    check_bodies(&disk.store, |_, _| {}).unwrap();
     assert!(disk.store.lacks_history());
 
     // A reorganisation of the guaranteed depth.
@@ -60,7 +61,7 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
         disk.offer(&block);
     }
     assert_eq!(disk.chain.tip().height.get(), BLOCKS + 1);
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
 }
 
 /// In a fast sync, one flush has more blocks than pruning keeps.
@@ -73,13 +74,13 @@ fn blocks_of_the_last_flush_are_pruned_too() {
         add_block(&mut disk.chain, block, now()).unwrap();
     }
     while let Some(changes) = disk.chain.take_changes() {
-        disk.store.add(&changes).unwrap();
+        disk.store.append(&changes).unwrap();
     }
     disk.store.flush().unwrap();
 
-    let first_file = disk.store.inner.blocks.path(0);
+    let first_file = disk.store.parts.files.blocks.path(0);
     let content = std::fs::read(&first_file).unwrap();
-    disk.store.prune().unwrap();
+    Pruner::new(&disk.store).prune().unwrap();
 
     let lowest_disconnectable =
         (1..=BLOCKS).find(|height| disk.store.can_disconnect(&hash_at(&disk, *height)).unwrap());
@@ -98,7 +99,7 @@ fn a_recently_read_block_is_pruned_too() {
     let first = hash_at(&disk, 1);
     assert!(disk.store.block(&first).unwrap().is_some());
 
-    disk.store.prune().unwrap();
+    Pruner::new(&disk.store).prune().unwrap();
     assert!(!disk.store.can_disconnect(&first).unwrap());
     assert_eq!(disk.store.block(&first).unwrap(), None);
 }
@@ -115,9 +116,9 @@ fn a_pruned_directory_opens_again() {
     assert_eq!(disk.chain.tip().hash, tip);
     // Pruning continues.
     disk.mine(40);
-    disk.store.prune().unwrap();
+    Pruner::new(&disk.store).prune().unwrap();
     assert!(disk.store.blocks_from() > from);
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
     drop(disk);
     // Without a target, nothing more is deleted, and deleted blocks stay deleted.
     assert!(Store::open(&config(directory.path())).unwrap().store.is_pruned());
@@ -127,16 +128,16 @@ fn a_pruned_directory_opens_again() {
 fn files_left_by_a_crash_are_deleted_later() {
     let directory = TempDir::new().unwrap();
     let disk = pruned_chain(directory.path());
-    let lowest = disk.store.inner.blocks.numbers().unwrap()[0];
+    let lowest = disk.store.parts.files.blocks.numbers().unwrap()[0];
     let path = directory.path().join("blocks").join(format!("blocks-{:05}.dat", lowest - 1));
     let next = directory.path().join("blocks").join(format!("blocks-{lowest:05}.dat"));
     // The index does not know its records there: they are in the next file.
     std::fs::copy(&next, &path).unwrap();
-    lock(&disk.store.inner.file_heights).clear();
-    let known = disk.store.inner.highest_in(Kind::Block, lowest).unwrap();
-    disk.store.prune().unwrap();
+    let mut pruner = Pruner::new(&disk.store);
+    let known = pruner.highest_in(FileId { kind: Kind::Block, number: lowest }).unwrap();
+    pruner.prune().unwrap();
     assert!(known.is_some() && next.exists());
-    disk.store.check_bodies(|_, _| {}).unwrap();
+    check_bodies(&disk.store, |_, _| {}).unwrap();
 }
 
 #[test]
@@ -144,13 +145,13 @@ fn nothing_goes_without_a_target_or_within_it() {
     let directory = TempDir::new().unwrap();
     let mut disk = DiskChain::on(Store::open(&config(directory.path())).unwrap().store);
     disk.mine(BLOCKS);
-    disk.store.prune().unwrap();
+    Pruner::new(&disk.store).prune().unwrap();
     assert_eq!(disk.store.blocks_from(), Height::GENESIS);
     assert!(!disk.store.is_pruned());
     drop(disk);
     let roomy = StoreConfig { prune_target: Some(1 << 30), ..config(directory.path()) };
     let store = Store::open(&roomy).unwrap().store;
-    store.prune().unwrap();
+    Pruner::new(&store).prune().unwrap();
     assert_eq!(store.blocks_from(), Height::GENESIS);
     assert!(!is_pruned(&roomy).unwrap());
 }
@@ -168,7 +169,7 @@ fn only_the_operator_gives_up_a_pruned_store() {
     assert_eq!(disk.chain.tip().height, Height::GENESIS);
     assert_eq!(disk.store.blocks_from(), Height::GENESIS);
     disk.mine(3);
-    disk.store.check_index().unwrap();
+    check_index(&disk.store).unwrap();
 
     std::fs::remove_file(kept.join("rebuild-index")).unwrap();
     assert_eq!(open(&kept).store.meta().tip, Some(tip));
@@ -179,12 +180,12 @@ fn a_shortened_file_costs_only_its_last_block() {
     let directory = TempDir::new().unwrap();
     let disk = pruned_chain(directory.path());
     let tip = disk.chain.tip().hash;
-    let end = disk.store.inner.blocks.end();
-    let path = disk.store.inner.blocks.path(end.file);
+    let end = disk.store.parts.files.blocks.end();
+    let path = disk.store.parts.files.blocks.path(end.file);
     drop(disk);
     std::fs::File::options().write(true).open(path).unwrap().set_len(end.offset - 1).unwrap();
 
     let store = open(directory.path()).store;
     assert_eq!(store.meta().tip, Some(tip));
-    assert_eq!(store.take_damaged(), [(Kind::Block, tip)]);
+    assert_eq!(store.damage().take_lost(), [RecordId::block(&tip)]);
 }

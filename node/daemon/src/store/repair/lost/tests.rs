@@ -6,13 +6,15 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use crate::store::Store;
+use crate::store::flat::RecordId;
 use crate::store::flat::{Kind, RECORD_HEADER_SIZE};
 use crate::store::index::records;
+use crate::store::repair::{check_bodies, drop_damaged, undo_made_again};
 use crate::store::tests::{DiskChain, busy_chain, flip, open};
 
 /// Flips a bit at the end of a record.
 fn spoil(store: &Store, directory: &Path, kind: Kind, hash: &BlockHash) {
-    let place = store.inner.place(kind, hash).unwrap().unwrap();
+    let place = store.place(RecordId { kind, hash: *hash }).unwrap().unwrap();
     let path = directory.join("blocks").join(kind.file_name(place.file));
     flip(&path, place.offset + RECORD_HEADER_SIZE as u64 + u64::from(place.length) - 1);
 }
@@ -24,12 +26,12 @@ fn dropped_records_are_missing_until_they_come_back() {
     let store = open(directory.path()).store;
     let hash = store.view().active(Height::new(5)).unwrap().unwrap();
     let block = store.block(&hash).unwrap().unwrap();
-    let good = store.check_bodies(|_, _| {}).unwrap();
+    let good = check_bodies(&store, |_, _| {}).unwrap();
     spoil(&store, directory.path(), Kind::Block, &hash);
     spoil(&store, directory.path(), Kind::Undo, &hash);
-    let (left, lost) = store.drop_damaged(|_, _| {}).unwrap();
-    assert_eq!((left, lost.len()), (good - 2, 2));
-    assert_eq!(store.check_bodies(|_, _| {}).unwrap(), good - 2);
+    let dropped = drop_damaged(&store, |_, _| {}).unwrap();
+    assert_eq!((dropped.sound, dropped.errors.len()), (good - 2, 2));
+    assert_eq!(check_bodies(&store, |_, _| {}).unwrap(), good - 2);
     drop(store);
 
     // The coins are unchanged, and every start reports what the store lacks.
@@ -37,23 +39,23 @@ fn dropped_records_are_missing_until_they_come_back() {
         let opened = open(directory.path());
         assert_eq!(opened.rebuild, None);
         assert_eq!((opened.store.tip().unwrap(), opened.store.coin_stats().unwrap()), (Some(tip), stats));
-        assert_eq!(opened.store.take_damaged(), [(Kind::Block, hash), (Kind::Undo, hash)]);
+        assert_eq!(opened.store.damage().take_lost(), [RecordId::block(&hash), RecordId::undo(&hash)]);
     }
     let mut disk = DiskChain::on(open(directory.path()).store);
     disk.chain.body_lost(&hash);
     disk.offer(&block);
-    let undo = disk.store.undo_made_again(&hash).unwrap().unwrap();
+    let undo = undo_made_again(&disk.store, &hash).unwrap().unwrap();
     disk.store.apply(&undo).unwrap();
-    assert_eq!(disk.store.check_bodies(|_, _| {}).unwrap(), good);
+    assert_eq!(check_bodies(&disk.store, |_, _| {}).unwrap(), good);
     drop(disk);
-    assert_eq!(open(directory.path()).store.take_damaged(), []);
+    assert_eq!(open(directory.path()).store.damage().take_lost(), []);
 }
 
 #[test]
 fn keys_of_places_round_trip() {
     let hash = BlockHash::from_bytes([7; 32]);
-    for kind in [Kind::Block, Kind::Undo] {
-        assert_eq!(records::place_of(&records::place_key(kind, &hash)), Some((kind, hash)));
+    for record in [RecordId::block(&hash), RecordId::undo(&hash)] {
+        assert_eq!(records::record_of(&records::place_key(record)), Some(record));
     }
-    assert_eq!(records::place_of(b"b"), None);
+    assert_eq!(records::record_of(b"b"), None);
 }

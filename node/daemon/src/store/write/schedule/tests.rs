@@ -11,7 +11,9 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
-use super::{FLUSH_INTERVAL, Progress, Step, StoreWriter, Uncounted};
+use super::{FLUSH_INTERVAL, FlushStep, Next, Progress, SyncStep, Uncounted};
+use crate::store::repair::check_index;
+use crate::store::write::threads::{StoreWriter, backlog};
 use crate::store::{Store, StoreConfig};
 
 /// Longer than any test waits.
@@ -71,8 +73,7 @@ impl Written {
     }
 
     fn wait_for(&self, is_there: impl Fn(&Progress) -> bool) {
-        let inner = &self.store.inner;
-        drop(inner.changed.wait_while(lock(&inner.progress), |progress| !is_there(progress)).unwrap());
+        drop(self.store.parts.schedule.wait_while(|progress| !is_there(progress)));
     }
 
     /// The tip in the index, whatever is still queued.
@@ -99,19 +100,19 @@ fn only_a_small_buffer_waits_for_more_blocks() {
     let directory = TempDir::new().unwrap();
     let Written { store, chain, writer } = Written::open(directory.path(), NEVER);
     drop(writer);
-    let writer = StoreWriter { store: store.clone(), threads: Vec::new() };
+    let writer = StoreWriter::without_threads(store.clone());
     let mut written = Written { store: store.clone(), chain, writer };
     let mut progress = Progress { delay: NEVER, handed_over: 1, ..Progress::default() };
 
     written.mine();
-    assert!(matches!(progress.next_sync(&store.inner), Err(None)));
-    assert!(progress.time_until_flush(&store.inner) > NEVER);
+    assert!(matches!(progress.next_sync(backlog(&store)), Next::WaitForChange));
+    assert!(progress.time_until_flush(backlog(&store)) > NEVER);
 
     for _ in 0..100 {
         written.mine();
     }
-    assert!(matches!(progress.next_sync(&store.inner), Ok(Step::Sync(1))));
-    assert!(progress.time_until_flush(&store.inner) <= FLUSH_INTERVAL);
+    assert!(matches!(progress.next_sync(backlog(&store)), Next::Take(SyncStep::Sync(1))));
+    assert!(progress.time_until_flush(backlog(&store)) <= FLUSH_INTERVAL);
 }
 
 #[test]
@@ -139,13 +140,13 @@ fn empty_blocks_do_not_cause_a_large_one_to_be_hashed() {
 #[test]
 fn the_index_is_tidied_once_when_nothing_follows_a_flush() {
     let mut progress = Progress { delay: NEVER, ..Progress::default() };
-    assert!(matches!(progress.next_at_rest(), Err(None)));
+    assert!(matches!(progress.next_at_rest(), Next::WaitForChange));
 
     progress.note_flush(1);
-    assert!(matches!(progress.next_at_rest(), Err(Some(_))));
+    assert!(matches!(progress.next_at_rest(), Next::WaitAtMost(_)));
     progress.delay = Duration::ZERO;
-    assert!(matches!(progress.next_at_rest(), Ok(Step::Tidy)));
-    assert!(matches!(progress.next_at_rest(), Err(None)));
+    assert!(matches!(progress.next_at_rest(), Next::Take(FlushStep::Tidy)));
+    assert!(matches!(progress.next_at_rest(), Next::WaitForChange));
 }
 
 #[test]
@@ -154,9 +155,9 @@ fn a_start_leads_to_a_merge_without_a_block() {
     let store = Store::open(&config(directory.path())).unwrap().store;
     let _writer = StoreWriter::start(store.clone(), NEVER, 0).unwrap();
 
-    let mut progress = lock(&store.inner.progress);
+    let mut progress = lock(&store.parts.schedule.progress);
     progress.delay = Duration::ZERO;
-    assert!(matches!(progress.next_flush(&store.inner), Ok(Step::Tidy)));
+    assert!(matches!(progress.next_flush(backlog(&store)), Next::Take(FlushStep::Tidy)));
 }
 
 #[test]
@@ -192,7 +193,7 @@ fn several_blocks_are_flushed_together() {
     assert!(written.store.settle());
     assert_eq!(written.indexed_tip(), Some(second));
     assert!(written.store.coin(&coinbase).unwrap().is_some(), "and what is flushed");
-    assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
+    assert_eq!(check_index(&written.store).unwrap().coins, written.chain.coin_stats().count);
 }
 
 #[test]
@@ -214,7 +215,7 @@ fn the_smallest_cache_stores_every_block() {
     let last = (0..20).map(|_| written.mine()).last();
     assert!(written.store.settle());
     assert_eq!(written.indexed_tip(), last);
-    assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
+    assert_eq!(check_index(&written.store).unwrap().coins, written.chain.coin_stats().count);
 }
 
 #[test]
@@ -233,7 +234,7 @@ fn after_a_failure_nobody_waits_for_an_answer() {
     let directory = TempDir::new().unwrap();
     let mut written = Written::open(directory.path(), NEVER);
     written.mine();
-    lock(&written.store.inner.progress).failed = true;
+    lock(&written.store.parts.schedule.progress).failed = true;
     assert!(written.synced().recv().is_err() && written.stored().recv().is_err());
     assert!(!written.store.settle());
 }
@@ -244,7 +245,7 @@ fn a_stalled_disk_keeps_few_change_sets() {
     let Written { store, mut chain, writer } = Written::open(directory.path(), NEVER);
     drop(writer);
     // Without threads, nothing reaches the disk.
-    let stalled = StoreWriter { store, threads: Vec::new() };
+    let stalled = StoreWriter::without_threads(store);
 
     let params = testing::params();
     let mut handed_over = Vec::new();
