@@ -3,7 +3,7 @@
 //! A kill at any moment is harmless because of the order of writes. Blocks and undo data are appended and synced first.
 //! Then one transaction makes the index refer to them, for many blocks at once. So after a crash the files may have
 //! blocks that the index does not know yet, and never the other way round. The next start finds these blocks and
-//! connects them. **Read [`mod@write`] first:** it follows a block to the disk.
+//! connects them. **Read [`write`](mod@write) first:** it follows a block to the disk.
 //!
 //! # Map
 //!
@@ -23,7 +23,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`read`] | blocks and coins for the chain, and queries for RPC |
-//! | [`mod@write`] | appending a block, syncing the files, flushing the index, pruning |
+//! | [`write`](mod@write) | appending a block, syncing the files, flushing the index, pruning |
 //!
 //! These are needed only at the start, or if something is wrong.
 //!

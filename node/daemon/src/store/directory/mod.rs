@@ -1,5 +1,14 @@
-//! The data directory: the names of its files, whether it is a node's, the chain that it belongs to, its lock, and who
-//! else may read it.
+//! The data directory: the names of its files, and the tools that touch only the node's own.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`names`] | the names inside `blocks` and `index` |
+//! | [`tree`] | measures, copies, moves and deletes whole directories |
+//! | [`ownership`] | tells the node's files from those of the operator |
+//! | `recognise` | which engine has made an index |
+//! | [`permissions`] | which users may read and write the directory |
+//! | [`lock`] | keeps a second process out |
+//! | [`temporary`] | directories for temporary copies |
 
 pub mod lock;
 pub mod names;

@@ -1,5 +1,4 @@
-//! The names of the files in `blocks` and `index`, and the kinds and engines that they belong to. This module imports
-//! nothing else of the store, so that both the writers of these files and `ownership` can use it.
+//! The names of the files in `blocks` and `index`, and the kinds and engines that they belong to.
 
 use std::ffi::OsStr;
 use std::fmt;

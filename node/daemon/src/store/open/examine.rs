@@ -11,6 +11,7 @@ use super::config::StoreConfig;
 use super::coverage::has_first_block;
 use super::error::OpenError;
 use super::problem::Problem;
+use super::trial::open_on_trial;
 use crate::store::Store;
 use crate::store::damage::{Result, damaged};
 use crate::store::directory::names::fjall::JOURNAL;
@@ -58,7 +59,7 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     let outcome = twice_if_damaged(|| {
         findings.store = None;
         engine.require_readable(&path)?;
-        let index = if needs_trial { engine.open_on_trial(&path) } else { engine.open(&path) }?;
+        let index = if needs_trial { open_on_trial(engine, &path) } else { engine.open(&path) }?;
         let store = findings.store.insert(describe(config, lock, index)?);
         find_problem(config, engine, store, occasion)
     });

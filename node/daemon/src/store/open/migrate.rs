@@ -16,11 +16,12 @@ use tally_process::system::free_bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::error::OpenError;
+use super::moves::replacement;
 use crate::store::Store;
 use crate::store::damage::damaged;
 use crate::store::directory::names::replacement::{COPIED, COPYING};
 use crate::store::directory::{INDEX_DIRECTORY, tree};
-use crate::store::index::engine::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes, replacement};
+use crate::store::index::engine::{Engine, IndexBatch, IndexError, IndexStore, Table, Writes};
 use crate::store::index::records::{self, HistoryRow, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, TAG_KEY_KEY, TagKey};
 
 /// Bytes of keys and values in one commit.
@@ -70,18 +71,12 @@ pub fn migrate(old: Store, engine: Engine, progress: Progress<'_>) -> Result<(),
     });
 
     // After a failure, this frees the space of the copy.
-    let finished = finish(directory);
+    let finished = replacement::finish_in(directory);
     match migrated {
         Ok(()) => finished,
         Err(Failure::Old(error)) => Err(error.into()),
         Err(Failure::New(reason)) => Err(OpenError::Migration { directory: directory.clone(), reason }),
     }
-}
-
-/// Replaces the old index by a complete copy, or deletes an incomplete one.
-pub fn finish(data_dir: &Path) -> Result<(), OpenError> {
-    let index = data_dir.join(INDEX_DIRECTORY);
-    replacement::finish(&index).map_err(OpenError::io("finish replacing", &index))
 }
 
 fn copy(index: &Path, engine: Engine, old: &dyn IndexStore, progress: Progress<'_>) -> Result<(), Failure> {

@@ -2,6 +2,20 @@
 //!
 //! `examine` finds what is wrong with the index, and `coverage` what the block files lack. Both only read. From their
 //! results [`decide`] chooses whether to open the store, to rebuild its index, or to stop. Writing begins after that.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`config`] | the settings of a store |
+//! | [`problem`] | why an index cannot be used, and why the block files cannot replace it |
+//! | [`error`] | why a data directory cannot be used |
+//! | [`closed_store`] | what the files show before the store is open |
+//! | [`identity`] | whether a directory is a node's, and of this chain |
+//! | [`moves`] | three changes that move files, and how the next start finishes them |
+//! | `trial` | opens an index so that a refusal leaves its files unchanged |
+//! | `coverage` | whether the block files have all that a new index needs |
+//! | [`examine`](mod@examine) | what is wrong with the index |
+//! | `migrate` | converts an index of the older format |
+//! | [`shadow`] | a temporary copy of a directory that must not be written |
 
 pub mod closed_store;
 pub mod config;
@@ -13,6 +27,7 @@ mod migrate;
 pub mod moves;
 pub mod problem;
 pub mod shadow;
+pub(super) mod trial;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -30,6 +45,7 @@ use self::migrate::Progress;
 use self::moves::set_aside::{self, SecondStore};
 use self::moves::takeover;
 use self::problem::{Gap, Irreplaceable, Problem};
+use self::trial::open_on_trial;
 use super::Store;
 use super::damage::hit;
 use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, tree};
@@ -44,7 +60,7 @@ type Result<T, E = OpenError> = std::result::Result<T, E>;
 pub struct Opened {
     pub store: Store,
     /// Why the index is new, if it replaces another. It has no coins until the stored blocks are connected
-    /// ([`Store::catch_up`]).
+    /// ([`catch_up`](super::repair::catch_up())).
     pub rebuild: Option<Problem>,
     /// What the last process left unfinished in the block files.
     pub recovered: ScanReport,
@@ -102,13 +118,10 @@ pub struct LockedDirectory<'a> {
 }
 
 impl<'a> LockedDirectory<'a> {
-    /// Takes the lock, and finishes what an earlier process has decided and begun. Until then files may be missing.
+    /// Takes the lock, and finishes the moves of an earlier process.
     pub fn lock(config: &'a StoreConfig) -> Result<Self> {
         let lock = Arc::new(identity::lock_own(config)?);
-        set_aside::finish(config)?;
-        identity::require_directories(&config.directory)?;
-        takeover::finish(config)?;
-        migrate::finish(&config.directory)?;
+        moves::finish_interrupted(config)?;
         Ok(Self { config, lock })
     }
 
@@ -174,7 +187,7 @@ impl<'a> LockedDirectory<'a> {
         let store = match examined {
             Some(store) => store,
             None => {
-                let index = engine.open_on_trial(&self.index())?;
+                let index = open_on_trial(engine, &self.index())?;
                 index.verify()?;
                 describe(self.config, &self.lock, index)?
             }

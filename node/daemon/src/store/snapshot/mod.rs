@@ -3,6 +3,12 @@
 //! The file contains a head (network, block, number of coins and their digest), all headers up to the block, the coins
 //! in ascending order, and an end mark. Loading checks the headers' proof of work and that the coins match the digest.
 //! It cannot check that the digest is the right one for the block: for that, the user has to trust somebody.
+//!
+//! | module | what |
+//! |---|---|
+//! | `chunks` | the parts of the file, with their checksums |
+//! | `write` | from a store into a file |
+//! | `load` | from a file into a new store |
 
 mod chunks;
 mod load;

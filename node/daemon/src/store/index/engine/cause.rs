@@ -160,7 +160,7 @@ pub(super) fn drop_guarded(call: impl FnOnce()) {
     }
 }
 
-pub(super) fn io_error(action: &'static str, path: &Path, source: io::Error) -> IndexError {
+pub fn io_error(action: &'static str, path: &Path, source: io::Error) -> IndexError {
     IndexError::Io { action, path: path.to_owned(), source }
 }
 

@@ -5,13 +5,21 @@
 //! What an engine must guarantee, and what the tests check:
 //! - [`IndexStore::commit`] is atomic, and survives a power cut when it returns.
 //! - It never panics: if the library below panics, the caller gets an [`IndexError`].
+//!
+//! | module | what |
+//! |---|---|
+//! | `batch` | the writes of one transaction |
+//! | `cause` | whether an engine's error is damage or a refusal |
+//! | [`strays`] | other programs' files among an engine's own |
+//! | `journal` | our own log of small commits, for fjall |
+//! | [`fjall`] | the default engine |
+//! | [`sled`], [`redb`] | the other two |
 
 mod batch;
 mod cause;
 pub mod fjall;
 mod journal;
 pub mod redb;
-pub mod replacement;
 pub mod sled;
 pub mod strays;
 
@@ -24,7 +32,7 @@ use std::sync::{Arc, Mutex};
 use tally_primitives::sync::lock;
 use tally_process::system::{can_sync_directory, sync_directory};
 
-use self::cause::{EngineFault, drop_guarded, guarded, guarded_by, io_error, read_error};
+use self::cause::{EngineFault, drop_guarded, guarded, guarded_by, read_error};
 use self::fjall::{FjallIndex, Limits};
 use self::redb::RedbIndex;
 use self::sled::SledIndex;
@@ -32,6 +40,7 @@ use crate::store::directory::tree;
 
 pub use self::batch::{IndexBatch, Write, Writes, fetch_each};
 pub use self::cause::IndexError;
+pub(in crate::store) use self::cause::io_error;
 pub use crate::store::directory::names::Engine;
 
 pub type Result<T, E = IndexError> = std::result::Result<T, E>;
@@ -41,9 +50,9 @@ pub type Result<T, E = IndexError> = std::result::Result<T, E>;
 pub const NICENESS: i32 = 10;
 
 /// fjall's cache. With half of it, listing the coins of a miner takes half as long again.
-const BLOCK_CACHE_BYTES: u64 = 8 << 20;
+pub(in crate::store) const BLOCK_CACHE_BYTES: u64 = 8 << 20;
 /// The cache of sled and redb.
-const PAGE_CACHE_BYTES: u64 = 16 << 20;
+pub(in crate::store) const PAGE_CACHE_BYTES: u64 = 16 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
@@ -141,7 +150,7 @@ pub trait IndexStore: Send + Sync {
         false
     }
 
-    /// The node has decided to keep this index. What [`Engine::open_on_trial`] has saved for a refusal is deleted.
+    /// The node has decided to keep this index. What was saved for a refusal is deleted.
     fn end_trial(&self) -> Result<AfterTrial> {
         Ok(AfterTrial::Ready)
     }
@@ -192,16 +201,6 @@ impl Engine {
             Self::Fjall => Box::new(FjallIndex::open(directory, BLOCK_CACHE_BYTES, Limits::USUAL)?),
             Self::Sled => Box::new(SledIndex::open(directory, PAGE_CACHE_BYTES)?),
             Self::Redb => Box::new(RedbIndex::open(directory, PAGE_CACHE_BYTES)?),
-        })
-    }
-
-    /// Opens an existing index for reading. Every engine discards data while it opens. Here the files are as before when
-    /// the index is closed, unless [`IndexStore::end_trial`] was called.
-    pub fn open_on_trial(self, directory: &Path) -> Result<Box<dyn IndexStore>> {
-        Ok(match self {
-            Self::Fjall => Box::new(FjallIndex::open_on_trial(directory, BLOCK_CACHE_BYTES, Limits::USUAL)?),
-            Self::Sled => Box::new(SledIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
-            Self::Redb => Box::new(RedbIndex::open_on_trial(directory, PAGE_CACHE_BYTES)?),
         })
     }
 }

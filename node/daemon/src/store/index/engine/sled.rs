@@ -9,27 +9,22 @@
 //! - Opening fails if no thread can start: sled would wait forever for its pool of threads.
 //! - Opening waits a moment if the database was just closed, because sled's own threads release it a little later than
 //!   its last handle.
-//! - While it opens, sled overwrites what it cannot read, even after a single failed read. So an index that must not be
-//!   lost has a backup until all of it has been checked. Checking the copy instead would not help: the original would
-//!   need a second opening, where one failed read can destroy it.
+//! - While it opens, sled overwrites what it cannot read. So `store::open` makes a backup first.
 //! - Every call runs under `catch_unwind`: a single flipped bit can make sled panic.
 
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use sled::Transactional;
 use sled::transaction::{ConflictableTransactionError, TransactionError, TransactionalTree};
-use tally_primitives::sync::lock;
 
-use super::replacement::Backup;
 use super::strays::{move_strays, move_top_strays};
 use super::{
-    AfterTrial, Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded,
-    guarded_by, io_error, require_content, sync_with_parent,
+    Engine, EngineFault, IndexError, IndexStore, Range, Result, Table, Visitor, Writes, drop_guarded, guarded_by,
+    io_error, require_content, sync_with_parent,
 };
 use crate::machine::failpoint;
 
@@ -50,8 +45,6 @@ pub struct SledIndex {
     trees: Vec<sled::Tree>,
     directory: PathBuf,
     log: File,
-    /// Only during a trial. It comes back after the database is closed.
-    backup: Mutex<Option<Backup>>,
 }
 
 impl SledIndex {
@@ -73,26 +66,20 @@ impl SledIndex {
         let log = OpenOptions::new().write(true).open(&path).map_err(|source| io_error("opening", &path, source))?;
         log.sync_all().map_err(|source| io_error("syncing", directory, source))?;
         sync_with_parent(directory)?;
-        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log, backup: Mutex::default() })
+        Ok(Self { database: Some(database), trees, directory: directory.to_owned(), log })
     }
 
-    /// Opens an existing index with a [`Backup`], if there is room for one.
-    pub fn open_on_trial(directory: &Path, cache_bytes: u64) -> Result<Self> {
+    /// Fails if `directory` has no index, and moves other programs' files out of what a backup would replace.
+    pub fn prepare_for_backup(directory: &Path) -> Result<()> {
         require_content(&directory.join("db"))?;
 
         // `blobs` may be replaced or deleted as a whole, and an editor's backup in it may be somebody's only copy.
-        move_strays(directory, &directory.join("blobs"), |name| name.parse::<u64>().is_err() && name != ".DS_Store")?;
+        move_strays(directory, &directory.join("blobs"), |name| name.parse::<u64>().is_err() && name != ".DS_Store")
+    }
 
-        let backup = Backup::of(directory, Engine::Sled).map_err(|source| io_error("copying", directory, source))?;
-        if backup.is_none() {
-            let path = directory.display();
-            tracing::warn!("no room for a temporary copy of the index in {path}, so sled may change a damaged one");
-        }
-
-        let mut index =
-            Self::open(directory, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))?;
-        index.backup = Mutex::new(backup);
-        Ok(index)
+    /// As [`SledIndex::open`], but an error names the file that is probably damaged.
+    pub fn open_existing(directory: &Path, cache_bytes: u64) -> Result<Self> {
+        Self::open(directory, cache_bytes).map_err(|error| error.in_file(&likely_culprit(directory)))
     }
 
     fn tree(&self, table: Table) -> &sled::Tree {
@@ -182,21 +169,6 @@ impl IndexStore for SledIndex {
             }
             Ok(())
         })
-    }
-
-    /// sled skips a segment that it cannot read, and reports nothing.
-    fn is_suspect(&self) -> bool {
-        lock(&self.backup).is_some()
-    }
-
-    fn end_trial(&self) -> Result<AfterTrial> {
-        let mut backup = lock(&self.backup);
-        if let Some(backup) = &*backup {
-            backup.discard().map_err(|source| io_error("deleting a copy in", &self.directory, source))?;
-        }
-
-        *backup = None;
-        Ok(AfterTrial::Ready)
     }
 
     fn batch_limit(&self) -> usize {

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 use super::fjall::{FjallIndex, Limits};
 use super::sled::{MAX_VALUE_SIZE, SledIndex};
 use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, Writes};
+use crate::store::open::trial::open_on_trial;
 
 const CACHE: u64 = 4 * 1024 * 1024;
 
@@ -247,7 +248,7 @@ fn an_index_can_be_read_without_a_change() {
 
         let contents = || files(&killed).iter().map(|file| std::fs::read(file).unwrap()).collect::<Vec<_>>();
         let before = contents();
-        let store = engine.open_on_trial(&killed).unwrap();
+        let store = open_on_trial(engine, &killed).unwrap();
         store.verify().unwrap();
         assert_eq!(store.get(Table::Coins, &[1]).unwrap(), Some(vec![2]), "{engine}");
         drop(store);
@@ -260,18 +261,18 @@ fn sled_has_a_backup_until_its_trial_ends() {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("index");
     let killed = directory.path().join("killed");
-    let value_in = |path: &Path| Engine::Sled.open_on_trial(path).unwrap().get(Table::Coins, &[1]).unwrap();
+    let value_in = |path: &Path| open_on_trial(Engine::Sled, path).unwrap().get(Table::Coins, &[1]).unwrap();
     Engine::Sled.open(&path).unwrap().commit(&put(Table::Coins, &[1], &[2])).unwrap();
 
     // The commit stands for what sled overwrites.
-    let on_trial = Engine::Sled.open_on_trial(&path).unwrap();
+    let on_trial = open_on_trial(Engine::Sled, &path).unwrap();
     on_trial.commit(&put(Table::Coins, &[1], &[0])).unwrap();
     copied(&path, &killed);
     drop(on_trial);
     assert_eq!(value_in(&path), Some(vec![2]));
     assert_eq!(value_in(&killed), Some(vec![2]));
 
-    let kept = Engine::Sled.open_on_trial(&path).unwrap();
+    let kept = open_on_trial(Engine::Sled, &path).unwrap();
     kept.end_trial().unwrap();
     kept.commit(&put(Table::Coins, &[1], &[3])).unwrap();
     drop(kept);

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::store::index::engine::Engine;
 use crate::store::index::engine::fjall::{KEYSPACE, open_database, options};
+use crate::store::open::trial::open_on_trial;
 use crate::store::tests::flip;
 
 /// fjall without our checks.
@@ -208,12 +209,12 @@ fn unlisted_tables_stay_until_the_trial_ends() {
     // A process is killed while the files are hidden, and the next one refuses.
     fs::write(&current, &older).unwrap();
     hide_unlisted(index).unwrap();
-    drop(Engine::Fjall.open_on_trial(index).unwrap());
+    drop(open_on_trial(Engine::Fjall, index).unwrap());
     fs::write(&current, newer).unwrap();
-    Engine::Fjall.open_on_trial(index).unwrap().verify().unwrap();
+    open_on_trial(Engine::Fjall, index).unwrap().verify().unwrap();
     assert_eq!(tables(index).len(), 2);
 
     fs::write(&current, older).unwrap();
-    Engine::Fjall.open_on_trial(index).unwrap().end_trial().unwrap();
+    open_on_trial(Engine::Fjall, index).unwrap().end_trial().unwrap();
     assert_eq!(tables(index).len(), 1);
 }

@@ -7,7 +7,7 @@
 //! 2. It is renamed to `migration-copied`, and the files of the index are deleted.
 //! 3. It is renamed to `migration-moving`, and its files move up into `index`.
 //!
-//! The next start discards step 1, or finishes steps 2 and 3 ([`finish`]).
+//! The next start discards step 1, or finishes steps 2 and 3 ([`finish_in`]).
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -15,13 +15,19 @@ use std::path::{Path, PathBuf};
 
 use tally_process::system::{free_bytes, sync_directory};
 
-use super::Engine;
 use crate::machine::failpoint;
 use crate::store::directory::names::replacement::{COPIED, COPYING, MOVING};
-use crate::store::directory::tree;
+use crate::store::directory::{INDEX_DIRECTORY, tree};
+use crate::store::index::engine::Engine;
+use crate::store::open::error::OpenError;
 
-/// Replaces the index by a complete copy, or deletes an incomplete one.
-pub fn finish(index: &Path) -> io::Result<()> {
+/// Replaces the index of a data directory by a complete copy, or deletes an incomplete one.
+pub fn finish_in(data_dir: &Path) -> Result<(), OpenError> {
+    let index = data_dir.join(INDEX_DIRECTORY);
+    finish(&index).map_err(OpenError::io("finish replacing", &index))
+}
+
+fn finish(index: &Path) -> io::Result<()> {
     if index.join(COPYING).is_dir() {
         fs::remove_dir_all(index.join(COPYING))?;
     }
