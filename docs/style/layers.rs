@@ -16,9 +16,20 @@ struct Layered<'a> {
 }
 
 /// Every crate has layers, and so have these modules.
-const MODULES: [Layered; 4] = [
+const MODULES: &[Layered] = &[
     Layered { root: "node/core/src/node/mod.rs", first_above_parts: Some("handlers") },
     Layered { root: "node/core/src/chain/mod.rs", first_above_parts: Some("repair") },
+    Layered { root: "node/daemon/src/store/mod.rs", first_above_parts: Some("read") },
+    Layered { root: "node/daemon/src/store/directory/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/flat/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/index/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/index/engine/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/read/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/write/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/repair/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/open/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/open/moves/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/store/snapshot/mod.rs", first_above_parts: None },
     Layered { root: "wallet/src/payments/mod.rs", first_above_parts: None },
     Layered { root: "wallet/src/program/mod.rs", first_above_parts: None },
 ];
@@ -46,6 +57,7 @@ fn check_layers(layered: Layered, files: &[SourceFile]) -> Vec<String> {
     let root = files.iter().find(|file| file.path == layered.root).expect("the root is among the files");
     let (folder, _) = root.path.rsplit_once('/').expect("the root is in a folder");
     let own_path = folder.split_once("/src/").map_or("crate".to_owned(), |(_, module)| format!("crate::{module}"));
+    let own_path = own_path.replace('/', "::");
 
     let code = rust::code_only(&root.text);
     let declared = rust::declared_modules(&code);
@@ -79,7 +91,7 @@ fn modules_import_only_from_below() {
     let crates = libraries.iter().map(|root| Layered { root, first_above_parts: None });
 
     let mut complaints = Vec::new();
-    for layered in crates.chain(MODULES) {
+    for layered in crates.chain(MODULES.iter().copied()) {
         let (folder, _) = layered.root.rsplit_once('/').expect("the root is in a folder");
         complaints.extend(check_layers(layered, &workspace::files(folder, &["rs"])));
     }
