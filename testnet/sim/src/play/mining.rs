@@ -1,4 +1,4 @@
-//! Miners whose hash rates may change at any time, and the chain that they have made before somebody plays.
+//! Miners whose hash rates may change at any time.
 //!
 //! Mining has no memory: every hash succeeds with the same probability, whatever came before. So all miners together
 //! *try* at random moments (a Poisson process), as often as they would find blocks at the easiest target. Who tries is
@@ -8,30 +8,16 @@
 //!
 //! The block that is found has real proof of work: see [`World::find_block_on`].
 
-use std::sync::Arc;
-
 use serde_json::json;
-use tally_consensus::header::{MEDIAN_TIME_SPAN, VERSION_TOP_BITS, median_time_past};
-use tally_consensus::subsidy::subsidy;
 use tally_node_core::chain::Chain;
 use tally_node_core::input::Random;
-use tally_node_core::testing;
-use tally_primitives::address::Address;
-use tally_primitives::block::{Block, Header};
-use tally_primitives::deployment::{Deployment, RuleChange};
-use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot};
-use tally_primitives::miner_name::MinerName;
-use tally_primitives::params::{Allocation, Params};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Target;
-use tally_primitives::transaction::{Output, Transaction};
-use tally_primitives::units::{Amount, Height, Timestamp};
-use tally_testnet_core::topology::node_name;
+use tally_testnet_core::refusal::Refusal;
 
-use crate::events::draw_by_share;
-use crate::play::settings::USUAL_SHARE;
-use crate::play::{Person, Refusal, Settings};
+use crate::play::history::doublings;
+use crate::play::settings::{Settings, USUAL_SHARE};
 use crate::world::World;
-use crate::world::disk::{Disk, History};
 use crate::world::news::Alarm;
 
 /// The hash rate may grow to this many times that of the beginning. Blocks then take thousands of real hashes.
@@ -176,146 +162,3 @@ fn hashes(target: &Target) -> u64 {
     // More than 64 bits are out of reach here.
     if bytes[..24].iter().all(|byte| *byte == 0) { low.max(1) } else { u64::MAX }
 }
-
-/// How often the difficulty has doubled when the world begins. It can then fall as often, and a block takes 64 hashes.
-const DOUBLINGS: u32 = 5;
-
-/// A long half-life needs many blocks for each doubling, so it gets fewer doublings instead of more blocks than this.
-const FAST_BLOCKS: u32 = 200;
-
-/// Blocks in step before the world begins: enough for the median time past, and for a picture of the chain.
-const STEADY_BLOCKS: u32 = 12;
-
-/// Coins that each person has from the start, of 100 TALLY each.
-const COINS: usize = 10;
-
-const MATURITY: u32 = 10;
-
-/// How often the difficulty has doubled when a world with these settings begins.
-pub(super) fn doublings(settings: &Settings) -> u32 {
-    FAST_BLOCKS.checked_div(settings.half_life_blocks).map_or(0, |most| most.clamp(1, DOUBLINGS))
-}
-
-/// Blocks in which signals are counted, and how many of them must signal. So few that somebody can watch it.
-const WINDOW: u32 = 10;
-const THRESHOLD: u32 = 8;
-const MOST_WINDOWS: u32 = 100;
-
-/// What happened before somebody plays: a short chain that all nodes have from the start, up to the moment `now`.
-///
-/// The difficulty can only fall if it is above the easiest target, and every chain begins with that one. So the first
-/// blocks of this chain come much too fast, which raises the difficulty by a few doublings. Then it goes on in step,
-/// and the world begins where the hash rate and the difficulty fit together.
-pub fn make_history(settings: &Settings, people: &[Person], now: Timestamp) -> History {
-    let times = times(settings);
-    let length = times.last().copied().unwrap_or(0);
-    let mut params = params(settings, people, now.as_seconds() - length);
-    if settings.old_rules.is_some() {
-        params.deployments = vec![new_rules(times.len())];
-    }
-    let params = Arc::new(params);
-    let disk = Disk::default();
-    let mut chain = Chain::open(params.clone(), Box::new(disk.clone())).expect("an empty store opens");
-    store_changes(&mut chain, &disk);
-    let rewards = people.last().map_or_else(|| testing::lock_of(&testing::rich_key()), |miner| miner.lock);
-    let (shares, mut random) = (settings.all_shares(), Random::new(!u64::from(settings.seed)));
-    for time in times {
-        // Each node found blocks as often as its hash rate says.
-        let memo = memo_of(draw_by_share(&shares, &mut random));
-        let block = next_block(&chain, params.genesis_time + time, rewards, &memo);
-        let outcome = testing::add_block(&mut chain, Arc::new(block), now).expect("the store answers");
-        outcome.verdict().expect("an honest block is valid");
-        store_changes(&mut chain, &disk);
-    }
-    History { params, disk }
-}
-
-fn next_block(chain: &Chain, time: u32, rewards: LockHash, memo: &[u8]) -> Block {
-    let (tip, height) = (chain.tip(), chain.tip().height.next());
-    let reward = Output { value: subsidy(chain.params(), height), lock: rewards };
-    let header = Header {
-        version: VERSION_TOP_BITS,
-        prev_block: tip.hash,
-        merkle_root: MerkleRoot::ZERO,
-        time,
-        bits: chain.next_bits(),
-        nonce: 0,
-    };
-    testing::sealed(Block { header, transactions: vec![Transaction::coinbase(height, memo, vec![reward])] })
-}
-
-fn store_changes(chain: &mut Chain, disk: &Disk) {
-    while let Some(changes) = chain.take_changes() {
-        disk.apply(changes).expect("change sets fit");
-    }
-    chain.changes_applied();
-}
-
-/// The deployment of the newest rules, which begins after this many blocks.
-fn new_rules(blocks: usize) -> Deployment {
-    let start = u32::try_from(blocks).unwrap_or(0).next_multiple_of(WINDOW);
-    Deployment {
-        name: RuleChange::FilterCommitments,
-        bit: 0,
-        start: Height::new(start),
-        end: Height::new(start + MOST_WINDOWS * WINDOW),
-        threshold: THRESHOLD,
-        window: WINDOW,
-    }
-}
-
-fn params(settings: &Settings, people: &[Person], genesis_time: u32) -> Params {
-    let devnet = Params::devnet();
-    let allocation = |person: &Person| {
-        let address = Address::new(devnet.address_prefix.clone(), person.lock);
-        vec![Allocation { address, value: testing::coin_value() }; COINS]
-    };
-    // The last one is the miner, who has rewards.
-    let owners = &people[..people.len().saturating_sub(1)];
-    let has_half_life = settings.half_life_blocks > 0;
-    Params {
-        name: "playground".to_owned(),
-        spacing_seconds: settings.spacing_seconds,
-        half_life_seconds: has_half_life.then(|| settings.half_life_blocks * settings.spacing_seconds),
-        coinbase_maturity: MATURITY,
-        halving_interval: 210_000,
-        subsidy: Amount::from_notches(50 * Amount::ONE_TALLY.to_notches()),
-        genesis_time,
-        genesis_message: "Tallystick playground".to_owned(),
-        allocations: owners.iter().flat_map(allocation).collect(),
-        deployments: Vec::new(),
-        ..devnet
-    }
-}
-
-/// The times of all blocks after genesis, in seconds since genesis. At the end the chain is exactly [`doublings`]
-/// half-lives ahead of its schedule.
-fn times(settings: &Settings) -> Vec<u32> {
-    let spacing = settings.spacing_seconds;
-    let ahead = doublings(settings) * settings.half_life_blocks * spacing;
-    // The schedule begins with the first block.
-    let mut times = vec![0, spacing];
-    let (mut fast, mut time) = (0, spacing);
-    while fast * spacing < ahead + (time - spacing) {
-        let latest = times.get(times.len().saturating_sub(MEDIAN_TIME_SPAN)..).unwrap_or_default();
-        time = time.max(median_time_past(latest) + 1);
-        times.push(time);
-        fast += 1;
-    }
-    // The last fast block waits until the chain is no further ahead than it should be.
-    if let Some(last) = times.last_mut() {
-        time = spacing + fast * spacing - ahead;
-        *last = time;
-    }
-    times.extend((1..=STEADY_BLOCKS).map(|block| time + block * spacing));
-    times.split_off(1)
-}
-
-/// What a node's miner writes into its coinbase.
-pub(super) fn memo_of(node: usize) -> Vec<u8> {
-    let name: Option<MinerName> = node_name(node).parse().ok();
-    name.map(|name| name.memo_part()).unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests;

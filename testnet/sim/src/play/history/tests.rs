@@ -3,7 +3,7 @@ use tally_node_core::testing;
 use tally_primitives::units::Timestamp;
 
 use crate::play::Settings;
-use crate::play::mining::{doublings, make_history};
+use crate::play::history::{doublings, make_history};
 use crate::play::people::people;
 
 /// The difficulty after the history, in units of the easiest.
