@@ -1,11 +1,12 @@
 //! Which actions a world has, what they return, and the refusals that several of them share.
 //! [`tally_testnet_core::controls`] says how to add one.
 
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
-use tally_testnet_core::controls;
+use tally_testnet_core::controls::{self, read_amount};
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::node_name;
@@ -59,12 +60,34 @@ pub(super) const FORMS: &[Form] = &[
 ];
 
 /// The place in [`FORMS`] of the row that fits an action's JSON.
-pub(super) fn find_form(action: &Value) -> Option<usize> {
+fn find_form(action: &Value) -> Option<usize> {
     FORMS.iter().position(|(_, name, fields)| {
         let given = fields.iter().filter(|(name, _)| !action[name].is_null()).count();
         let is_whole = fields.iter().all(|(name, field)| *field == MaybeNode || !action[name].is_null());
         action["action"] == *name && is_whole && action.as_object().is_some_and(|all| all.len() == 1 + given)
     })
+}
+
+/// Stands for an action that no world can do. A link with it cannot be read.
+const UNKNOWN: (usize, Form) = (31, ("unknown", "", &[]));
+
+/// The row of an action with its place, and the values of its fields.
+pub(super) fn take_apart(action: &Action) -> ((usize, Form), Value) {
+    let values = json!(action);
+    (find_form(&values).map_or(UNKNOWN, |kind| (kind, FORMS[kind])), values)
+}
+
+/// The numbers in a field: of one node or person, of several, or none.
+pub(super) fn places(value: &Value) -> Vec<usize> {
+    Vec::deserialize(value).unwrap_or_else(|_| Vec::from_iter(usize::deserialize(value).ok()))
+}
+
+pub(super) fn amount_in(value: &Value) -> Amount {
+    read_amount(value.as_str().unwrap_or_default()).unwrap_or_default()
+}
+
+pub(super) fn percent_in(value: &Value) -> u32 {
+    percent(value.as_f64().unwrap_or_default())
 }
 
 /// Makes the action of a row. `value` returns each field, in order.

@@ -16,6 +16,7 @@ mod summary;
 
 use std::collections::{BTreeSet, VecDeque};
 
+use serde_json::json;
 use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_primitives::units::Timestamp;
@@ -28,6 +29,7 @@ use crate::network::{Latency, Link, Network};
 use crate::play::attackers::{Attacker, SPARE_HOSTS};
 use crate::play::history::make_history;
 use crate::play::mining::Mining;
+use crate::play::story::readable::write_action;
 use crate::world::news::{Alarm, Callback, Letter, News};
 use crate::world::{World, WorldConfig};
 
@@ -297,5 +299,41 @@ impl Play {
     /// Whether to collect news. While a world runs silently, nobody needs them.
     pub fn collect_news(&mut self, wanted: bool) {
         self.world.collect_news(wanted);
+    }
+}
+
+impl Play {
+    /// The story until now, with a check value.
+    pub fn checked_story(&mut self) -> Story {
+        Story { check: Some(self.check()), ..self.story() }
+    }
+
+    /// Whether this world is not the one that the author of a link saw. Only the moment of the link can show that.
+    pub fn differs_from(&mut self, link: &Story) -> bool {
+        let done = link.actions.iter().take_while(|(at_ms, _)| *at_ms <= link.look_at_ms);
+        let is_there = self.now_ms() == link.look_at_ms && self.story.actions.iter().eq(done);
+        is_there && link.check.is_some_and(|check| check != self.check())
+    }
+
+    fn check(&mut self) -> u16 {
+        let LogHash([first, second, ..]) = self.log_hash();
+        u16::from_be_bytes([first, second])
+    }
+}
+
+/// Actions of a story. They take memory, and nobody does so much.
+const MAX_ACTIONS: usize = 10_000;
+
+impl Play {
+    /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
+    fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
+        if self.story.actions.len() >= MAX_ACTIONS {
+            return Err(Refusal::new("refusal.actions", json!({ "max": MAX_ACTIONS })).with_hint("hint.new-network"));
+        }
+        let done = self.try_action(&action)?;
+        let words = write_action(&action, self.settings().people);
+        self.world.log_action(&words);
+        self.story.actions.push((self.now_ms(), action));
+        Ok(done)
     }
 }
