@@ -64,7 +64,15 @@ impl Play {
 }
 
 impl Play {
-    pub(super) fn try_action(&mut self, action: &Action) -> Result<Done, Refusal> {
+    /// Carries out an action and records it. If it is refused, the world is as it was.
+    pub(super) fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
+        self.recorder.check_capacity()?;
+        let done = self.dispatch(&action)?;
+        self.recorder.record(&mut self.world, action);
+        Ok(done)
+    }
+
+    fn dispatch(&mut self, action: &Action) -> Result<Done, Refusal> {
         match *action {
             Action::Mine { node, blocks: None } => self.mine(node),
             Action::Pay { from, to, ref amount, node } => self.pay(from, to, read_amount(amount)?, node),

@@ -10,13 +10,13 @@ mod controls;
 mod history;
 mod mining;
 pub mod people;
+mod recorder;
 pub mod settings;
 pub mod story;
 mod summary;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use serde_json::json;
 use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_primitives::units::Timestamp;
@@ -29,7 +29,7 @@ use crate::network::{Latency, Link, Network};
 use crate::play::attackers::{Attacker, SPARE_HOSTS};
 use crate::play::history::make_history;
 use crate::play::mining::Mining;
-use crate::play::story::readable::write_action;
+use crate::play::recorder::Recorder;
 use crate::world::news::{Alarm, Callback, Letter, News};
 use crate::world::{World, WorldConfig};
 
@@ -47,12 +47,7 @@ const TRICKLE_MS: u64 = 50;
 
 pub struct Play {
     world: World,
-    /// What the user has done so far.
-    story: Story,
-    /// What the user did in the story that is played again, and has not done yet.
-    script: VecDeque<(u64, Action)>,
-    /// An action of the script that was refused. The rest of the script is not played then.
-    broken: Option<Refusal>,
+    recorder: Recorder,
     links: Vec<Link>,
     cut: BTreeSet<Link>,
     people: Vec<Person>,
@@ -88,9 +83,7 @@ impl Play {
         world.start_observer();
         let mut play = Play {
             world,
-            story: Story { settings, ..Story::default() },
-            script: VecDeque::new(),
-            broken: None,
+            recorder: Recorder::new(settings),
             links,
             cut: BTreeSet::new(),
             people,
@@ -108,41 +101,35 @@ impl Play {
     /// something else.
     pub fn open(story: &Story) -> Result<Play, Refusal> {
         let mut play = Play::new(story.settings.clone())?;
-        play.script = story.actions.iter().cloned().collect();
+        play.continue_with(story)?;
         Ok(play)
     }
 
     /// Continues with a story that is the same as this one until now: the rest of its actions happen again.
     pub fn continue_with(&mut self, story: &Story) -> Result<(), Refusal> {
-        let rest = story.actions.strip_prefix(&self.story.actions[..]);
-        let rest = rest.filter(|rest| rest.first().is_none_or(|(at_ms, _)| *at_ms >= self.now_ms()));
-        let rest = rest.filter(|_| story.settings == self.story.settings);
-        let rest = rest.ok_or(Refusal::plain("refusal.other-network"))?;
-        (self.script, self.broken) = (rest.iter().cloned().collect(), None);
-        Ok(())
+        self.recorder.start_replay(story, self.now_ms())
     }
 
     /// The world of a story, at the moment that the story shows.
     pub fn replay(story: &Story) -> Result<Play, Refusal> {
         let mut play = Play::open(story)?;
         play.run_until(story.look_at_ms);
-        match play.broken.take() {
-            Some(refusal) => Err(refusal),
+
+        match play.refused() {
+            Some(refusal) => Err(refusal.clone()),
             None => Ok(play),
         }
     }
 
     /// Lets time pass until this many virtual milliseconds. Nothing happens if that is over.
     pub fn run_until(&mut self, ms: u64) {
-        while let Some((at_ms, _)) = self.script.front().filter(|(at_ms, _)| *at_ms <= ms) {
-            self.pass_time(*at_ms);
-            if let Some((_, action)) = self.script.pop_front()
-                && let Err(refusal) = self.carry_out(action)
-            {
-                self.broken = Some(refusal);
-                self.script.clear();
+        while let Some((at_ms, action)) = self.recorder.take_due(ms) {
+            self.pass_time(at_ms);
+            if let Err(refusal) = self.carry_out(action) {
+                self.recorder.fail_replay(refusal);
             }
         }
+
         self.pass_time(ms);
     }
 
@@ -178,13 +165,13 @@ impl Play {
     pub fn act(&mut self, action: Action) -> Result<Done, Refusal> {
         self.pass_time(self.now_ms());
         let done = self.carry_out(action)?;
-        self.script.clear();
+        self.recorder.stop_replay();
         Ok(done)
     }
 
     /// An action of an [opened](Play::open) story that was refused. What came after it did not happen.
     pub fn refused(&self) -> Option<&Refusal> {
-        self.broken.as_ref()
+        self.recorder.refusal()
     }
 
     /// Virtual milliseconds since the beginning.
@@ -194,7 +181,24 @@ impl Play {
 
     /// Settings and actions so far, with this moment as the one to look at.
     pub fn story(&self) -> Story {
-        Story { look_at_ms: self.now_ms(), ..self.story.clone() }
+        self.recorder.story(self.now_ms())
+    }
+
+    /// The story until now, with a check value.
+    pub fn checked_story(&mut self) -> Story {
+        Story { check: Some(self.check_value()), ..self.story() }
+    }
+
+    /// Whether this world is not the one that the author of a link saw. Only the moment of the link can show that.
+    pub fn differs_from(&mut self, link: &Story) -> bool {
+        let done = link.actions.iter().take_while(|(at_ms, _)| *at_ms <= link.look_at_ms);
+        let is_there = self.now_ms() == link.look_at_ms && self.recorder.actions().iter().eq(done);
+        is_there && link.check.is_some_and(|check| check != self.check_value())
+    }
+
+    fn check_value(&mut self) -> u16 {
+        let LogHash([first, second, ..]) = self.log_hash();
+        u16::from_be_bytes([first, second])
     }
 
     /// A hash over everything that has happened until now.
@@ -206,7 +210,7 @@ impl Play {
 
 impl Play {
     pub fn settings(&self) -> &Settings {
-        &self.story.settings
+        self.recorder.settings()
     }
 
     /// What the nodes' clocks showed when the world began. Headers have dates by these clocks.
@@ -299,41 +303,5 @@ impl Play {
     /// Whether to collect news. While a world runs silently, nobody needs them.
     pub fn collect_news(&mut self, wanted: bool) {
         self.world.collect_news(wanted);
-    }
-}
-
-impl Play {
-    /// The story until now, with a check value.
-    pub fn checked_story(&mut self) -> Story {
-        Story { check: Some(self.check()), ..self.story() }
-    }
-
-    /// Whether this world is not the one that the author of a link saw. Only the moment of the link can show that.
-    pub fn differs_from(&mut self, link: &Story) -> bool {
-        let done = link.actions.iter().take_while(|(at_ms, _)| *at_ms <= link.look_at_ms);
-        let is_there = self.now_ms() == link.look_at_ms && self.story.actions.iter().eq(done);
-        is_there && link.check.is_some_and(|check| check != self.check())
-    }
-
-    fn check(&mut self) -> u16 {
-        let LogHash([first, second, ..]) = self.log_hash();
-        u16::from_be_bytes([first, second])
-    }
-}
-
-/// Actions of a story. They take memory, and nobody does so much.
-const MAX_ACTIONS: usize = 10_000;
-
-impl Play {
-    /// Carries out an action and notes it in the story. If it is refused, the world is as it was.
-    fn carry_out(&mut self, action: Action) -> Result<Done, Refusal> {
-        if self.story.actions.len() >= MAX_ACTIONS {
-            return Err(Refusal::new("refusal.actions", json!({ "max": MAX_ACTIONS })).with_hint("hint.new-network"));
-        }
-        let done = self.try_action(&action)?;
-        let words = write_action(&action, self.settings().people);
-        self.world.log_action(&words);
-        self.story.actions.push((self.now_ms(), action));
-        Ok(done)
     }
 }

@@ -165,7 +165,7 @@ impl Play {
     }
 
     pub(super) fn plan_payment(&mut self) {
-        if let Some(mean) = MICROS_PER_MINUTE.checked_div(self.story.settings.payments_a_minute.into()) {
+        if let Some(mean) = MICROS_PER_MINUTE.checked_div(self.settings().payments_a_minute.into()) {
             let delay = self.random.exponential(mean);
             self.world.set_alarm(delay, Alarm::Pay);
         }

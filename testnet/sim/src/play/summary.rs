@@ -52,7 +52,7 @@ impl Play {
             blocks: self.world.blocks_mined(),
             branches,
             payments: self.payments,
-            actions: self.story.actions.len(),
+            actions: self.recorder.actions().len(),
             events: self.world.log().events(),
             log_hash,
         }
