@@ -11,13 +11,12 @@ use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::deployment::{Deployment, RuleChange};
 use tally_primitives::hash::{LockHash, MerkleRoot};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::{Allocation, Params};
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
-use tally_testnet_core::topology::node_name;
 
 use crate::events::draw_by_share;
+use crate::play::hosts::memo_of;
 use crate::play::people::Person;
 use crate::play::settings::Settings;
 use crate::world::disk::{Disk, History};
@@ -154,12 +153,6 @@ fn times(settings: &Settings) -> Vec<u32> {
     }
     times.extend((1..=STEADY_BLOCKS).map(|block| time + block * spacing));
     times.split_off(1)
-}
-
-/// What a node's miner writes into its coinbase.
-pub(super) fn memo_of(node: usize) -> Vec<u8> {
-    let name: Option<MinerName> = node_name(node).parse().ok();
-    name.map(|name| name.memo_part()).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -8,28 +8,33 @@ pub mod actions;
 mod attackers;
 mod controls;
 mod history;
+mod hosts;
 mod mining;
 pub mod people;
 mod recorder;
 pub mod settings;
 pub mod story;
 mod summary;
-
-use std::collections::BTreeSet;
+mod topology;
 
 use tally_node_core::input::Random;
-use tally_node_core::testing;
-use tally_primitives::units::Timestamp;
+use tally_primitives::hash::BlockHash;
+use tally_primitives::miner_name::MinerName;
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_testnet_core::attack::AttackState;
-use tally_testnet_core::topology::node_name;
+use tally_testnet_core::coins::Coin;
 
 use crate::events::{LogHash, VirtualTime};
 use crate::network::regions::Region;
 use crate::network::{Latency, Link, Network};
-use crate::play::attackers::{Attacker, SPARE_HOSTS};
+use crate::play::attackers::Attacker;
 use crate::play::history::make_history;
+use crate::play::hosts::SPARE_HOSTS;
 use crate::play::mining::Mining;
+use crate::play::people::{Order, People};
 use crate::play::recorder::Recorder;
+use crate::play::topology::Topology;
 use crate::world::news::{Alarm, Callback, Letter, News};
 use crate::world::{World, WorldConfig};
 
@@ -48,13 +53,10 @@ const TRICKLE_MS: u64 = 50;
 pub struct Play {
     world: World,
     recorder: Recorder,
-    links: Vec<Link>,
-    cut: BTreeSet<Link>,
-    people: Vec<Person>,
+    topology: Topology,
+    people: People,
     mining: Mining,
     attacker: Attacker,
-    payments: u64,
-    random: Random,
 }
 
 impl Play {
@@ -62,15 +64,18 @@ impl Play {
         settings.check()?;
         let seed = u64::from(settings.seed);
         let mut random = Random::new(seed.wrapping_add(0x0070_6c61_7965_7273));
-        let people = people::people(settings.people, settings.nodes);
-        let links = settings::links(settings.nodes, settings.seed);
-        let hosts = settings.nodes + SPARE_HOSTS;
+
+        let host_count = settings.nodes + SPARE_HOSTS;
+        let topology = Topology::new(settings::links(settings.nodes, settings.seed));
         let network = match settings.delay {
             Delay::Constant { ms } => Network::constant(ms.into()),
-            Delay::Regions => Network::world(hosts, &mut random),
+            Delay::Regions => Network::world(host_count, &mut random),
         };
-        let history = make_history(&settings, &people, testing::now());
-        let mining = Mining::new(&settings, &history.params.target_limit());
+
+        let mut people = People::new(&settings, random);
+        let history = make_history(&settings, people.all(), hosts::start_time());
+        let mut mining = Mining::new(&settings, &history.params.target_limit());
+
         let mut world = World::new(WorldConfig {
             idle: SPARE_HOSTS,
             history: Some(history),
@@ -78,23 +83,14 @@ impl Play {
             trickle_mean_ms: TRICKLE_MS,
             // Nobody looks for peers here, so addresses would only cost time.
             gossip: false,
-            ..WorldConfig::new(seed, hosts, links.clone(), network)
+            ..WorldConfig::new(seed, host_count, topology.links().to_vec(), network)
         });
         world.start_observer();
-        let mut play = Play {
-            world,
-            recorder: Recorder::new(settings),
-            links,
-            cut: BTreeSet::new(),
-            people,
-            mining,
-            attacker: Attacker::default(),
-            payments: 0,
-            random,
-        };
-        play.mining.change(&mut play.world);
-        play.plan_payment();
-        Ok(play)
+
+        mining.reschedule(&mut world);
+        people.schedule_payment(&mut world);
+
+        Ok(Play { world, recorder: Recorder::new(settings), topology, people, mining, attacker: Attacker::default() })
     }
 
     /// The world of a story at its beginning. While time passes, the user's actions happen again, until the user does
@@ -133,31 +129,47 @@ impl Play {
         self.pass_time(ms);
     }
 
+    /// Runs the world until it has callbacks, hands those to the parts, and repeats that until the time is over.
     fn pass_time(&mut self, ms: u64) {
         // What is due at this very moment happens too, so that it does not matter how often somebody asks for that.
         let end = VirtualTime::from_millis(ms).max(self.world.now());
+
         loop {
-            let calls = self.world.run_to_call(end);
-            if calls.is_empty() {
+            let callbacks = self.world.run_to_call(end);
+            if callbacks.is_empty() {
                 return;
             }
-            for call in calls {
-                self.answer(call);
+
+            for callback in callbacks {
+                self.handle(callback);
             }
         }
     }
 
-    fn answer(&mut self, call: Callback) {
-        match call {
-            Callback::Rings(Alarm::Mine(changes)) => {
-                if let Some(host) = self.mining.try_now(changes, &mut self.world) {
+    fn handle(&mut self, callback: Callback) {
+        let Play { world, people, mining, .. } = self;
+
+        match callback {
+            Callback::Rings(Alarm::Mine(generation)) => {
+                if let Some(host) = mining.try_now(world, generation) {
                     self.find_block(host);
                 }
             }
-            Callback::Rings(Alarm::Pay) => self.pay_at_random(),
+            Callback::Rings(Alarm::Pay) => people.pay_at_random(world),
             Callback::Rings(Alarm::Attack(turn)) => self.attacker_wakes(turn),
             Callback::HasNewTip(host) => self.attacker_sees_tip(host),
         }
+    }
+
+    /// A host finds a block now. The coinbase of a selfish pool or of an eclipse names nobody.
+    fn find_block(&mut self, host: usize) -> Option<(BlockHash, Height)> {
+        if let Some(alice) = self.double_spender_at(host) {
+            let memo = alice.name.parse::<MinerName>().ok()?.memo_part();
+            return self.world.find_block_on(host, alice.lock, &memo);
+        }
+
+        let memo = if host < self.settings().nodes { hosts::memo_of(host) } else { Vec::new() };
+        self.world.find_block_on(host, self.people.miner().lock, &memo)
     }
 
     /// Does something in the world, now. A success becomes a part of the story, which goes on from here: what is left
@@ -215,12 +227,12 @@ impl Play {
 
     /// What the nodes' clocks showed when the world began. Headers have dates by these clocks.
     pub fn began_at(&self) -> Timestamp {
-        self.world.start
+        hosts::start_time()
     }
 
     /// The date at a moment of the world, which is given in virtual milliseconds.
     pub fn date_ms(&self, at_ms: u64) -> u64 {
-        self.began_at().as_millis() + at_ms
+        hosts::date_ms(at_ms)
     }
 
     /// The nodes, and what they know. Hosts from `settings().nodes` on belong to attackers, and run only when needed.
@@ -230,27 +242,27 @@ impl Play {
 
     /// What a node is called: `node-1`, or `attacker`.
     pub fn name_of(&self, node: usize) -> String {
-        if node < self.settings().nodes { node_name(node) } else { "attacker".to_owned() }
+        hosts::name_of(&self.world, node)
     }
 
     /// The links of the network, also those that are cut. The first node of each calls the second.
     pub fn links(&self) -> &[Link] {
-        &self.links
+        self.topology.links()
     }
 
     /// Whether the user has cut the link between these nodes.
     pub fn is_cut(&self, a: usize, b: usize) -> bool {
-        self.cut.contains(&(a.max(b), a.min(b)))
+        self.topology.is_cut(a, b)
     }
 
     /// The hash rate of a node, as a share without a unit.
     pub fn share(&self, node: usize) -> u32 {
-        self.mining.shares.get(node).copied().unwrap_or(0)
+        self.mining.share(node)
     }
 
     /// The part of their hash rates at which all miners work.
     pub fn speed_percent(&self) -> u32 {
-        self.mining.speed_percent
+        self.mining.speed_percent()
     }
 
     /// Hashes a second that a share of 1 stands for, at full speed.
@@ -260,8 +272,7 @@ impl Play {
 
     /// Hashes a second of a node's miner at present. 0 if the node is down.
     pub fn hash_rate(&self, node: usize) -> f64 {
-        let share = if self.world.node(node).is_some() { self.share(node) } else { 0 };
-        f64::from(share) * self.hashes_per_share() * f64::from(self.speed_percent()) / 100.0
+        self.mining.hash_rate(&self.world, node)
     }
 
     /// The region of a node, if the nodes are all over the world.
@@ -274,7 +285,22 @@ impl Play {
 
     /// The people, and last the miner, who gets the rewards of all nodes.
     pub fn people(&self) -> &[Person] {
-        &self.people
+        self.people.all()
+    }
+
+    /// What a person has in blocks, as the home node sees it. `None` if that is down.
+    pub fn balance(&self, person: usize) -> Option<Amount> {
+        self.people().get(person)?.balance(&self.world)
+    }
+
+    /// A person's unspent coins, as the home node sees them with its mempool. `None` if that is down.
+    pub fn coins(&self, person: usize) -> Option<Vec<Coin>> {
+        self.people().get(person)?.coins(&self.world)
+    }
+
+    /// A signed payment that no node gets.
+    pub fn signed_payment(&self, from: usize, to: usize, amount: Amount) -> Result<Transaction, Refusal> {
+        self.people.signed_payment(&self.world, &Order::new(from, to, amount))
     }
 
     /// The attack under way, or the last one.
@@ -288,6 +314,28 @@ impl Play {
 
     pub fn eclipse(&self) -> Option<&Siege> {
         self.attacker.eclipse.as_ref()
+    }
+
+    /// Every branch that a node knows, the best one first.
+    pub fn branches(&self) -> Vec<Branch> {
+        summary::branches(&self.world)
+    }
+
+    pub fn summary(&mut self) -> Summary {
+        let log_hash = self.log_hash();
+        let branches = self.branches();
+        let followed = branches.iter().filter(|branch| !branch.nodes.is_empty());
+
+        Summary {
+            now_ms: self.now_ms(),
+            height: followed.map(|branch| branch.height).max().unwrap_or(0),
+            blocks: self.world.blocks_mined(),
+            branches,
+            payments: self.people.payments(),
+            actions: self.recorder.actions().len(),
+            events: self.world.log().events(),
+            log_hash,
+        }
     }
 
     /// The last messages of a node, the oldest first.

@@ -4,19 +4,21 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use tally_node_core::mempool::{Accepted, MempoolError};
-use tally_node_core::node::Node;
+use tally_node_core::input::Random;
+use tally_node_core::mempool::Accepted;
 use tally_node_core::testing;
 use tally_primitives::hash::LockHash;
 use tally_primitives::keys::SecretKey;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_testnet_core::coins::{Coin, Maturity};
+use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{home, node_name};
 
-use crate::play::actions::node_down;
-use crate::play::settings::NAMES;
-use crate::play::{Done, Play, Refusal};
+use crate::play::actions::Done;
+use crate::play::hosts::running_node;
+use crate::play::settings::{NAMES, Settings};
+use crate::world::World;
 use crate::world::news::{Alarm, What};
 
 /// The owner of all nodes' rewards.
@@ -33,7 +35,7 @@ const PAYMENT_BYTES: usize = 108;
 const INPUT_BYTES: usize = 152;
 
 /// What somebody pays who is in no hurry, and how much more others pay.
-pub(super) const FEE_RATE: FeeRate = FeeRate::from_notches_per_byte(2);
+const FEE_RATE: FeeRate = FeeRate::from_notches_per_byte(2);
 const MAX_HURRY: u64 = 10;
 
 /// Random payments have up to this many hundredths of a TALLY.
@@ -52,6 +54,61 @@ pub struct Person {
     pub key: SecretKey,
 }
 
+impl Person {
+    /// The confirmed balance, as the home node sees it. `None` if that node is down.
+    pub(super) fn balance(&self, world: &World) -> Option<Amount> {
+        world.node(self.home)?;
+        let coins = world.hosts()[self.home].disk().coins_of(&self.lock);
+        Amount::checked_sum(coins.iter().map(|(_, coin)| coin.output.value))
+    }
+
+    /// The unspent coins, as the home node sees them with its mempool. `None` if that node is down.
+    pub(super) fn coins(&self, world: &World) -> Option<Vec<Coin>> {
+        let node = world.node(self.home)?;
+        let next_height = node.chain().tip().height.next();
+        let mut coins = Vec::new();
+
+        for (outpoint, coin) in world.hosts()[self.home].disk().coins_of(&self.lock) {
+            let is_reward = coin.coinbase && coin.height > Height::GENESIS;
+            let is_young = is_reward && next_height < coin.height.saturating_add(world.params().coinbase_maturity);
+            let maturity = if is_young { Maturity::Immature } else { Maturity::Spendable };
+            coins.push((outpoint, Coin { value: coin.output.value, maturity, is_reward }));
+        }
+
+        for entry in node.mempool().entries() {
+            let outputs = testing::outputs_of(&entry.transaction);
+            for (outpoint, output) in outputs.into_iter().filter(|(_, output)| output.lock == self.lock) {
+                let maturity = if self.is_payer_of(&entry.transaction) { Maturity::Change } else { Maturity::Incoming };
+                coins.push((outpoint, Coin { value: output.value, maturity, is_reward: false }));
+            }
+        }
+
+        coins.retain(|(outpoint, _)| node.mempool().spender(outpoint).is_none());
+        Some(coins.into_iter().map(|(_, coin)| coin).collect())
+    }
+
+    fn is_payer_of(&self, transaction: &Transaction) -> bool {
+        transaction.inputs.iter().any(|input| input.witness.policy.hash() == self.lock)
+    }
+
+    /// The coins that a node would let this person spend: confirmed ones, then those of unconfirmed transactions.
+    fn spendable_coins(&self, world: &World, host: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
+        let node = running_node(world, host)?;
+        let next_height = node.chain().tip().height.next();
+        let maturity = world.params().coinbase_maturity;
+
+        let mut confirmed = world.hosts()[host].disk().coins_of(&self.lock);
+        confirmed.retain(|(_, coin)| !coin.coinbase || next_height.get() - coin.height.get() >= maturity);
+        confirmed.sort_by_key(|(outpoint, coin)| (coin.height, *outpoint));
+        let confirmed = confirmed.into_iter().map(|(outpoint, coin)| (outpoint, coin.output));
+
+        let outputs = node.mempool().entries().flat_map(|entry| testing::outputs_of(&entry.transaction));
+        let unconfirmed = outputs.filter(|(_, output)| output.lock == self.lock);
+
+        Ok(confirmed.chain(unconfirmed).filter(|(outpoint, _)| node.mempool().spender(outpoint).is_none()).collect())
+    }
+}
+
 /// The people of a network, and last the miner.
 pub(super) fn people(count: usize, nodes: usize) -> Vec<Person> {
     let names = NAMES.into_iter().take(count).chain([MINER]);
@@ -67,159 +124,163 @@ pub(super) struct Order {
     pub from: usize,
     pub to: usize,
     pub amount: Amount,
-    pub fee_rate: FeeRate,
+    fee_rate: FeeRate,
 }
 
 impl Order {
-    fn fee(&self, coins: usize) -> Amount {
-        self.fee_rate.fee_for(PAYMENT_BYTES + coins * INPUT_BYTES)
+    /// An order at the fee rate of somebody who is in no hurry.
+    pub fn new(from: usize, to: usize, amount: Amount) -> Order {
+        Order { from, to, amount, fee_rate: FEE_RATE }
+    }
+
+    /// The amount plus the fee of a transaction with this many inputs.
+    fn total(&self, inputs: usize) -> Option<Amount> {
+        self.amount.checked_add(self.fee_rate.fee_for(PAYMENT_BYTES + inputs * INPUT_BYTES))
     }
 }
 
-impl Play {
-    pub(super) fn person(&self, person: usize) -> Result<&Person, Refusal> {
-        let missing = || Refusal::new("refusal.person", json!({ "number": person + 1, "people": self.people.len() }));
-        self.people.get(person).ok_or_else(missing)
+/// All people of a world. They pay each other at random, and when the user asks for it.
+pub(super) struct People {
+    /// The last one is the miner.
+    all: Vec<Person>,
+    /// Mean microseconds between two random payments. `None` if there are none.
+    interval_micros: Option<u64>,
+    /// How many payments the people have submitted.
+    payments: u64,
+    random: Random,
+}
+
+impl People {
+    pub fn new(settings: &Settings, random: Random) -> People {
+        People {
+            all: people(settings.people, settings.nodes),
+            interval_micros: MICROS_PER_MINUTE.checked_div(settings.payments_a_minute.into()),
+            payments: 0,
+            random,
+        }
     }
 
-    pub(super) fn pay(&mut self, from: usize, to: usize, amount: Amount, node: Option<usize>) -> Result<Done, Refusal> {
-        self.person(to)?;
-        let node = node.map_or_else(|| self.person(from).map(|person| person.home), Ok)?;
-        let order = Order { from, to, amount, fee_rate: FEE_RATE };
-        self.order(&order, node, false)
+    pub fn all(&self) -> &[Person] {
+        &self.all
+    }
+
+    pub fn miner(&self) -> &Person {
+        self.all.last().expect("every world has a miner")
+    }
+
+    pub fn payments(&self) -> u64 {
+        self.payments
+    }
+
+    pub fn index_of(&self, name: &str) -> Result<usize, Refusal> {
+        self.all.iter().position(|person| person.name == name).ok_or_else(|| {
+            let known: Vec<&str> = self.all.iter().map(|person| person.name).collect();
+            Refusal::new("refusal.person-name", json!({ "name": format!("{name:?}"), "known": known.join(", ") }))
+        })
+    }
+
+    fn person(&self, index: usize) -> Result<&Person, Refusal> {
+        self.all
+            .get(index)
+            .ok_or_else(|| Refusal::new("refusal.person", json!({ "number": index + 1, "people": self.all.len() })))
+    }
+
+    /// Makes a payment for the user. Without a node it goes to the payer's home node.
+    pub fn pay(&mut self, world: &mut World, order: &Order, node: Option<usize>) -> Result<Done, Refusal> {
+        self.person(order.to)?;
+        let node = match node {
+            Some(node) => node,
+            None => self.person(order.from)?.home,
+        };
+
+        self.submit(world, order, node, false)
     }
 
     /// A signed payment that no node gets.
-    pub fn signed_payment(&self, from: usize, to: usize, amount: Amount) -> Result<Transaction, Refusal> {
-        self.person(to)?;
-        let order = Order { from, to, amount, fee_rate: FEE_RATE };
-        let coins = self.coins_for(&order, self.person(from)?.home)?;
-        Ok(self.sign(&order, &coins))
+    pub fn signed_payment(&self, world: &World, order: &Order) -> Result<Transaction, Refusal> {
+        self.person(order.to)?;
+        let coins = self.select_coins(world, order, self.person(order.from)?.home)?;
+        Ok(self.sign(world, order, &coins))
     }
 
-    /// Signs a payment with the coins that a node sees, and gives it to the node.
-    fn order(&mut self, order: &Order, node: usize, by_chance: bool) -> Result<Done, Refusal> {
-        let Order { from, to, amount, .. } = *order;
-        let coins = self.coins_for(order, node)?;
-        let payment = Arc::new(self.sign(order, &coins));
-        let refused = |error: MempoolError| {
-            Refusal::new("refusal.payment", json!({ "name": node_name(node), "reason": error.to_string() }))
-        };
-        self.world.verify_for_all(node, &payment);
+    pub fn schedule_payment(&mut self, world: &mut World) {
+        if let Some(mean) = self.interval_micros {
+            world.set_alarm(self.random.exponential(mean), Alarm::Pay);
+        }
+    }
+
+    /// Somebody pays somebody else. Nothing happens if that is not possible now.
+    pub fn pay_at_random(&mut self, world: &mut World) {
+        let from = self.random.index(self.all.len());
+        // The miner is paid by all already.
+        let to = self.random.index(self.all.len() - 1);
+        let amount = Amount::from_notches(self.random.between(1, MAX_RANDOM_CENTS) * NOTCHES_PER_CENT);
+        let hurry = self.random.between(1, MAX_HURRY);
+
+        if from != to {
+            let fee_rate = FeeRate::from_notches_per_kilobyte(FEE_RATE.to_notches_per_kilobyte() * hurry);
+            let _ = self.submit(world, &Order { from, to, amount, fee_rate }, self.all[from].home, true);
+        }
+
+        self.schedule_payment(world);
+    }
+
+    /// Signs a payment with the coins that a node sees, and submits it to that node.
+    fn submit(&mut self, world: &mut World, order: &Order, node: usize, by_chance: bool) -> Result<Done, Refusal> {
+        let coins = self.select_coins(world, order, node)?;
+        let payment = Arc::new(self.sign(world, order, &coins));
+        world.verify_for_all(node, &payment);
+
         // A refused payment leaves its traces in a node, so ask first.
-        let (machine, clock) = (self.running(node)?, self.world.host_time(node));
-        let Accepted { txid, fee, .. } =
-            machine.mempool().check(payment.clone(), machine.chain(), clock).map_err(refused)?;
-        self.world.hand_in(node, payment);
+        let receiver = running_node(world, node)?;
+        let verdict = receiver.mempool().check(payment.clone(), receiver.chain(), world.host_time(node));
+        let Accepted { txid, fee, .. } = verdict.map_err(|error| {
+            Refusal::new("refusal.payment", json!({ "name": node_name(node), "reason": error.to_string() }))
+        })?;
+
+        world.hand_in(node, payment);
         self.payments += 1;
-        self.world.tell(What::Paid { txid, from, to, amount, node, by_chance });
+        world.tell(What::Paid { txid, from: order.from, to: order.to, amount: order.amount, node, by_chance });
         Ok(Done::Paid { txid, fee })
     }
 
     /// Coins of the payer that are enough for a payment and its fee, the oldest first.
-    pub(super) fn coins_for(&self, order: &Order, node: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
+    pub fn select_coins(&self, world: &World, order: &Order, node: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
         if order.amount < DUST_LIMIT {
             return Err(Refusal::new("refusal.little", json!({ "least": DUST_LIMIT.to_string() })));
         }
         let payer = self.person(order.from)?;
+
         let mut available = Amount::ZERO;
-        let mut chosen = Vec::new();
-        for coin in self.spendable(payer.lock, node)? {
-            available = available.checked_add(coin.1.value).unwrap_or(available);
-            chosen.push(coin);
-            let needed = order.amount.checked_add(order.fee(chosen.len()));
-            if chosen.len() <= MAX_INPUTS && needed.is_some_and(|needed| available >= needed) {
-                return Ok(chosen);
+        let mut selected = Vec::new();
+        for (outpoint, output) in payer.spendable_coins(world, node)? {
+            available = available.checked_add(output.value).unwrap_or(available);
+            selected.push((outpoint, output));
+
+            let is_enough = order.total(selected.len()).is_some_and(|total| available >= total);
+            if is_enough && selected.len() <= MAX_INPUTS {
+                return Ok(selected);
             }
         }
+
         let values =
             json!({ "person": payer.name, "available": available.to_string(), "needed": order.amount.to_string() });
         Err(Refusal::new("refusal.poor", values).with_hint("hint.pay-less"))
     }
 
-    /// The coins of a lock that a node would let its owner spend: confirmed ones, then those of unconfirmed payments.
-    fn spendable(&self, owner: LockHash, host: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
-        let node = self.running(host)?;
-        let next = node.chain().tip().height.next();
-        let maturity = self.world.params().coinbase_maturity;
-        let mut confirmed = self.world.hosts()[host].disk().coins_of(&owner);
-        confirmed.retain(|(_, coin)| !coin.coinbase || next.get() - coin.height.get() >= maturity);
-        confirmed.sort_by_key(|(outpoint, coin)| (coin.height, *outpoint));
-        let confirmed = confirmed.into_iter().map(|(outpoint, coin)| (outpoint, coin.output));
-        let outputs = node.mempool().entries().flat_map(|entry| testing::outputs_of(&entry.transaction));
-        let unconfirmed = outputs.filter(|(_, output)| output.lock == owner);
-        let is_free = |(outpoint, _): &(OutPoint, Output)| node.mempool().spender(outpoint).is_none();
-        Ok(confirmed.chain(unconfirmed).filter(is_free).collect())
-    }
-
     /// A payment that returns the change to the payer.
-    pub(super) fn sign(&self, order: &Order, coins: &[(OutPoint, Output)]) -> Transaction {
-        let (payer, receiver) = (&self.people[order.from], &self.people[order.to]);
-        let all = Amount::checked_sum(coins.iter().map(|(_, output)| output.value)).unwrap_or_default();
-        let spent = order.amount.checked_add(order.fee(coins.len()));
+    pub fn sign(&self, world: &World, order: &Order, coins: &[(OutPoint, Output)]) -> Transaction {
+        let payer = &self.all[order.from];
+        let mut outputs = vec![Output { value: order.amount, lock: self.all[order.to].lock }];
+
+        let available = Amount::checked_sum(coins.iter().map(|(_, output)| output.value)).unwrap_or_default();
+        let change = order.total(coins.len()).and_then(|total| available.checked_sub(total));
         // Change that is dust goes to the miner.
-        let change = spent.and_then(|spent| all.checked_sub(spent)).filter(|change| *change >= DUST_LIMIT);
-        let change = change.map(|value| Output { value, lock: payer.lock });
-        let outputs = std::iter::once(Output { value: order.amount, lock: receiver.lock }).chain(change);
-        testing::spend(self.world.params(), &payer.key, coins, outputs.collect())
-    }
-
-    pub(super) fn plan_payment(&mut self) {
-        if let Some(mean) = MICROS_PER_MINUTE.checked_div(self.settings().payments_a_minute.into()) {
-            let delay = self.random.exponential(mean);
-            self.world.set_alarm(delay, Alarm::Pay);
+        if let Some(value) = change.filter(|change| *change >= DUST_LIMIT) {
+            outputs.push(Output { value, lock: payer.lock });
         }
-    }
 
-    /// Somebody pays somebody else. Nothing happens if that is not possible now.
-    pub(super) fn pay_at_random(&mut self) {
-        let from = self.random.index(self.people.len());
-        // The miner is paid by all already.
-        let to = self.random.index(self.people.len() - 1);
-        let amount = Amount::from_notches(self.random.between(1, MAX_RANDOM_CENTS) * NOTCHES_PER_CENT);
-        let hurry = self.random.between(1, MAX_HURRY);
-        if from != to {
-            let fee_rate = FeeRate::from_notches_per_kilobyte(FEE_RATE.to_notches_per_kilobyte() * hurry);
-            let _ = self.order(&Order { from, to, amount, fee_rate }, self.people[from].home, true);
-        }
-        self.plan_payment();
-    }
-
-    /// What a person has in blocks, as the home node sees it. `None` if that is down.
-    pub fn balance(&self, person: usize) -> Option<Amount> {
-        let person = self.people.get(person)?;
-        self.world.node(person.home)?;
-        let coins = self.world.hosts()[person.home].disk().coins_of(&person.lock);
-        Amount::checked_sum(coins.iter().map(|(_, coin)| coin.output.value))
-    }
-
-    /// A person's unspent coins, as the home node sees them with its mempool. `None` if that is down.
-    pub fn coins(&self, person: usize) -> Option<Vec<Coin>> {
-        let Person { home, lock, .. } = self.people.get(person)?;
-        let (node, mut coins) = (self.world.node(*home)?, Vec::new());
-        let next = node.chain().tip().height.next();
-        for (outpoint, coin) in self.world.hosts()[*home].disk().coins_of(lock) {
-            let is_reward = coin.coinbase && coin.height > Height::GENESIS;
-            let is_young = is_reward && next < coin.height.saturating_add(self.world.params().coinbase_maturity);
-            let maturity = if is_young { Maturity::Immature } else { Maturity::Spendable };
-            coins.push((outpoint, Coin { value: coin.output.value, maturity, is_reward }));
-        }
-        for entry in node.mempool().entries() {
-            let is_own = || entry.transaction.inputs.iter().any(|input| input.witness.policy.hash() == *lock);
-            for (outpoint, output) in
-                testing::outputs_of(&entry.transaction).into_iter().filter(|(_, paid)| paid.lock == *lock)
-            {
-                let maturity = if is_own() { Maturity::Change } else { Maturity::Incoming };
-                coins.push((outpoint, Coin { value: output.value, maturity, is_reward: false }));
-            }
-        }
-        let unspent = coins.into_iter().filter(|(outpoint, _)| node.mempool().spender(outpoint).is_none());
-        Some(unspent.map(|(_, coin)| coin).collect())
-    }
-
-    pub(super) fn running(&self, node: usize) -> Result<&Node, Refusal> {
-        self.known(node)?;
-        self.world.node(node).ok_or_else(|| node_down(node))
+        testing::spend(world.params(), &payer.key, coins, outputs)
     }
 }
 

@@ -1,5 +1,6 @@
 //! A world in a few numbers, and the branches that its nodes know.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Serialize, Serializer};
@@ -8,7 +9,8 @@ use tally_primitives::hash::BlockHash;
 use tally_testnet_core::topology::node_name;
 
 use crate::events::LogHash;
-use crate::play::Play;
+use crate::play::hosts::node_count;
+use crate::world::World;
 
 /// What has happened in a world until now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -41,64 +43,52 @@ fn write_names<S: Serializer>(nodes: &[usize], serializer: S) -> Result<S::Ok, S
     serializer.collect_seq(nodes.iter().copied().map(node_name))
 }
 
-impl Play {
-    pub fn summary(&mut self) -> Summary {
-        let log_hash = self.log_hash();
-        let branches = self.branches();
-        let followed = branches.iter().filter(|branch| !branch.nodes.is_empty());
-        Summary {
-            now_ms: self.now_ms(),
-            height: followed.map(|branch| branch.height).max().unwrap_or(0),
-            blocks: self.world.blocks_mined(),
-            branches,
-            payments: self.payments,
-            actions: self.recorder.actions().len(),
-            events: self.world.log().events(),
-            log_hash,
+/// Every branch that a node knows, the best one first.
+pub(super) fn branches(world: &World) -> Vec<Branch> {
+    let nodes = (0..node_count(world)).filter_map(|index| Some((index, world.node(index)?)));
+    let Some(best) = nodes.clone().map(|(_, node)| node).reduce(with_more_work) else {
+        return Vec::new();
+    };
+    let best_tip = best.chain().tip();
+    let best_chain = Branch { tip: best_tip.hash, height: best_tip.height.get(), length: 0, nodes: Vec::new() };
+
+    let mut branches = BTreeMap::from([(best_tip.hash, best_chain)]);
+    for (index, node) in nodes {
+        for tip in node.chain().tips().into_iter().filter(|tip| node.chain().has_body(&tip.hash)) {
+            let length = length_beside(best, node, tip.hash);
+            if length > 0 {
+                let branch = Branch { tip: tip.hash, height: tip.height.get(), length, nodes: Vec::new() };
+                branches.entry(tip.hash).or_insert(branch);
+            }
+        }
+
+        // A node that is behind follows the best chain too.
+        let own_tip = node.chain().tip().hash;
+        let followed = if branches.contains_key(&own_tip) { own_tip } else { best_tip.hash };
+        if let Some(branch) = branches.get_mut(&followed) {
+            branch.nodes.push(index);
         }
     }
 
-    /// Every branch that a node knows, the best one first.
-    pub fn branches(&self) -> Vec<Branch> {
-        let nodes = || (0..self.settings().nodes).filter_map(|place| Some((place, self.world.node(place)?)));
-        // Of equally good tips, that of the first node counts as the best.
-        let best = nodes()
-            .map(|(_, node)| node)
-            .reduce(|best, node| if node.chain().tip().work > best.chain().tip().work { node } else { best });
-        let Some(best) = best else {
-            return Vec::new();
-        };
-        let best_tip = best.chain().tip();
-        let branch = |tip, height, length| Branch { tip, height, length, nodes: Vec::new() };
-        let mut branches = BTreeMap::from([(best_tip.hash, branch(best_tip.hash, best_tip.height.get(), 0))]);
-        for (place, node) in nodes() {
-            for tip in node.chain().tips().into_iter().filter(|tip| node.chain().has_body(&tip.hash)) {
-                let length = length_beside(best, node, tip.hash);
-                if length > 0 {
-                    branches.entry(tip.hash).or_insert_with(|| branch(tip.hash, tip.height.get(), length));
-                }
-            }
-            // A node that is behind follows the best chain too.
-            let followed = branches.get_mut(&node.chain().tip().hash).map(|branch| branch.nodes.push(place));
-            if followed.is_none()
-                && let Some(branch) = branches.get_mut(&best_tip.hash)
-            {
-                branch.nodes.push(place);
-            }
-        }
-        let mut branches: Vec<Branch> = branches.into_values().collect();
-        branches.sort_by_key(|branch| (branch.tip != best_tip.hash, std::cmp::Reverse(branch.height), branch.tip));
-        branches
-    }
+    let mut branches: Vec<Branch> = branches.into_values().collect();
+    branches.sort_by_key(|branch| (branch.tip != best_tip.hash, Reverse(branch.height), branch.tip));
+    branches
+}
+
+/// Of two equally good tips, that of the first node counts as the better one.
+fn with_more_work<'a>(first: &'a Node, second: &'a Node) -> &'a Node {
+    if second.chain().tip().work > first.chain().tip().work { second } else { first }
 }
 
 /// How many blocks of a branch are not in the best chain.
 fn length_beside(best: &Node, node: &Node, tip: BlockHash) -> u32 {
-    let (mut length, mut hash) = (0, tip);
+    let mut length = 0;
+    let mut hash = tip;
     while !best.chain().is_active(&hash)
         && let Some(header) = node.chain().header(&hash)
     {
-        (length, hash) = (length + 1, header.prev_block);
+        length += 1;
+        hash = header.prev_block;
     }
     length
 }

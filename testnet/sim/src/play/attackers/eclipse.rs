@@ -3,8 +3,8 @@
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::Eclipse;
 
-use crate::network::Link;
-use crate::play::attackers::{ATTACKER, DoubleSpend, Kind, MERCHANT, SPARE_HOSTS, counted};
+use crate::play::attackers::{ATTACKER, DoubleSpend, Kind, MERCHANT, counted};
+use crate::play::hosts::{SPARE_HOSTS, honest_nodes, running_node, spare_host};
 use crate::play::{Done, Play, Refusal};
 
 /// The attacker's part of the whole hash rate. With less, the victim would notice how slow its blocks are.
@@ -33,20 +33,18 @@ pub struct Siege {
 impl Play {
     pub(in crate::play) fn start_eclipse(&mut self, victim: usize) -> Result<Done, Refusal> {
         self.check_attacker(SHARE_PERCENT)?;
-        let fork = self.running(victim)?.chain().tip().height;
+        let fork = running_node(&self.world, victim)?.chain().tip().height;
         self.begin_attacking(Kind::Eclipse);
-        for link in self.links_of(victim) {
-            self.world.cut_line(link);
-        }
-        let peers: Vec<usize> = (0..SPARE_HOSTS).map(|number| self.spare(number)).collect();
+        self.topology.isolate(&mut self.world, victim);
+        let peers: Vec<usize> = (0..SPARE_HOSTS).map(|number| spare_host(&self.world, number)).collect();
         for (number, peer) in peers.iter().enumerate() {
             let calls = [&[victim], &peers[..number]].concat();
             self.world.start_copy(*peer, victim, &calls);
         }
         let is_merchant = |(number, home): (usize, usize)| (number != ATTACKER && home == victim).then_some(number);
-        let homes = self.people.iter().map(|person| person.home).enumerate();
+        let homes = self.people().iter().map(|person| person.home).enumerate();
         let merchant = homes.filter_map(is_merchant).next().unwrap_or(MERCHANT);
-        let witness = self.honest().into_iter().find(|node| *node != victim);
+        let witness = honest_nodes(&self.world).into_iter().find(|node| *node != victim);
         // The attacker may have no money.
         let both = self.deceive(merchant, victim, &peers).ok();
         let shown = Eclipse {
@@ -56,8 +54,7 @@ impl Play {
             conflict: both.as_ref().map(|both| both.conflict.txid()),
             ..Eclipse::default()
         };
-        self.mining.attacker = Some((self.spare(0), SHARE_PERCENT));
-        self.mining.change(&mut self.world);
+        self.mining.add_attacker(&mut self.world, peers[0], SHARE_PERCENT);
         self.attacker.eclipse = Some(Siege { shown, is_over: false, peers, confirmations_seen: 0, fork, witness });
         self.follow([victim].into_iter().chain(witness));
         Ok(Done::Changed)
@@ -69,7 +66,7 @@ impl Play {
         for host in peers.iter().copied().chain([victim]) {
             self.world.hand_in(host, both.payment.clone());
         }
-        let others: Vec<usize> = self.honest().into_iter().filter(|node| *node != victim).collect();
+        let others: Vec<usize> = honest_nodes(&self.world).into_iter().filter(|node| *node != victim).collect();
         for node in &others {
             self.world.hand_in(*node, both.conflict.clone());
         }
@@ -85,22 +82,10 @@ impl Play {
         };
         siege.is_over = true;
         let (victim, witness) = (siege.shown.victim, siege.witness);
-        for link in self.links_of(victim).into_iter().filter(|link| !self.cut.contains(link)) {
-            self.world.heal_line(link);
-        }
+        self.topology.end_isolation(&mut self.world);
         // What happens to the payment now is the point of it all.
         self.follow([victim].into_iter().chain(witness));
         Ok(Done::Changed)
-    }
-
-    fn links_of(&self, node: usize) -> Vec<Link> {
-        self.links.iter().copied().filter(|(a, b)| *a == node || *b == node).collect()
-    }
-
-    /// Whether the attacker holds one of two linked nodes apart from the other.
-    pub(in crate::play) fn is_surrounded(&self, (a, b): Link) -> bool {
-        let victim = self.eclipse().map(|siege| siege.shown.victim);
-        self.attacker.at_work == Some(Kind::Eclipse) && (victim == Some(a) || victim == Some(b))
     }
 
     /// The victim or the others have a new tip.

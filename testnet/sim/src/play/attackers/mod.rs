@@ -17,13 +17,11 @@ use tally_testnet_core::attack::{PRICE_TALLY, PRICE_WITH_CHANGE_TALLY, PrivateBl
 use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::play::actions::nobody_mines;
-use crate::play::people::{self, Order};
+use crate::play::hosts::{SPARE_HOSTS, spare_host};
+use crate::play::people::Order;
 use crate::play::settings::within;
 use crate::play::{Play, Refusal};
 use crate::world::news::What;
-
-/// Hosts that attackers have.
-pub(super) const SPARE_HOSTS: usize = 3;
 
 /// The greatest share of the whole hash rate that an attacker can have, in percent.
 const MAX_SHARE_PERCENT: u32 = 95;
@@ -31,9 +29,6 @@ const MAX_SHARE_PERCENT: u32 = 95;
 /// Who attacks, and who is deceived.
 const ATTACKER: usize = 0;
 const MERCHANT: usize = 1;
-
-/// Honest nodes that an attacker's host calls.
-const CALLS: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -74,18 +69,13 @@ impl Kind {
 }
 
 impl Play {
-    /// The host of an attacker with this number.
-    fn spare(&self, number: usize) -> usize {
-        self.settings().nodes + number
-    }
-
     fn check_attacker(&self, share_percent: u32) -> Result<(), Refusal> {
         if let Some(kind) = self.attacker.at_work {
             return Err(Refusal::new("refusal.busy", json!({ "what": LocalizedMessage::plain(kind.name()) }))
                 .with_hint("hint.wait"));
         }
         within("range.attacker", share_percent.into(), 1, MAX_SHARE_PERCENT.into())?;
-        if self.mining.is_at_work() { Ok(()) } else { Err(nobody_mines()) }
+        if self.mining.has_hash_rate() { Ok(()) } else { Err(nobody_mines()) }
     }
 
     fn begin_attacking(&mut self, kind: Kind) {
@@ -104,10 +94,9 @@ impl Play {
     fn end_attacking(&mut self) {
         self.attacker.at_work = None;
         self.follow([]);
-        (self.mining.attacker, self.mining.is_held) = (None, false);
-        self.mining.change(&mut self.world);
+        self.mining.remove_attacker(&mut self.world);
         for number in 0..SPARE_HOSTS {
-            let host = self.spare(number);
+            let host = spare_host(&self.world, number);
             self.world.kill(host);
         }
         self.world.tell(What::Attackers);
@@ -140,28 +129,20 @@ impl Play {
         self.world.tell(What::Attackers);
     }
 
-    /// The nodes of the network that run.
-    fn honest(&self) -> Vec<usize> {
-        (0..self.settings().nodes).filter(|node| self.world.node(*node).is_some()).collect()
-    }
-
-    /// Some honest nodes from all over the network.
-    fn some_honest(&self) -> Vec<usize> {
-        let honest = self.honest();
-        honest.iter().step_by(honest.len().div_ceil(CALLS).max(1)).copied().collect()
-    }
-
     /// Signs a payment to a merchant and one of the same coins to the attacker herself, with the coins that a node
     /// sees.
     fn sign_twice(&self, merchant: usize, node: usize) -> Result<DoubleSpend, Refusal> {
         let amount = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
-        let order = |to| Order { from: ATTACKER, to, amount, fee_rate: people::FEE_RATE };
+        let order = |to| Order::new(ATTACKER, to, amount);
 
         let with_change =
-            Order { amount: Amount::from_tally(PRICE_WITH_CHANGE_TALLY).unwrap_or_default(), ..order(merchant) };
-        let coins = self.coins_for(&with_change, node).or_else(|_| self.coins_for(&order(merchant), node))?;
+            Order::new(ATTACKER, merchant, Amount::from_tally(PRICE_WITH_CHANGE_TALLY).unwrap_or_default());
+        let coins = self
+            .people
+            .select_coins(&self.world, &with_change, node)
+            .or_else(|_| self.people.select_coins(&self.world, &order(merchant), node))?;
 
-        let sign = |to| Arc::new(self.sign(&order(to), &coins));
+        let sign = |to| Arc::new(self.people.sign(&self.world, &order(to), &coins));
         Ok(DoubleSpend { payment: sign(merchant), conflict: sign(ATTACKER) })
     }
 

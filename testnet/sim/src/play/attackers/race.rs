@@ -12,6 +12,7 @@ use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::events::VirtualTime;
 use crate::play::attackers::{ATTACKER, Kind, MERCHANT};
+use crate::play::hosts::{attacker_peers, honest_nodes, running_node, spare_host};
 use crate::play::people::Person;
 use crate::play::settings::within;
 use crate::play::{Done, Play, Refusal};
@@ -55,7 +56,7 @@ impl Play {
         if !steps {
             shown.allow(Phase::Done);
         }
-        shown.node = Some(AttackersNode { name: self.name_of(self.spare(0)), rpc: String::new() });
+        shown.node = Some(AttackersNode { name: self.name_of(spare_host(&self.world, 0)), rpc: String::new() });
         shown.story.push(LocalizedMessage::new("story.attacker", json!({ "percent": share_percent })));
         let paid_at = self.world.now();
         self.attacker.attack = Some(Race { shown, share_percent, looks: 0, paid_at, published_at: None });
@@ -81,13 +82,14 @@ impl Play {
 
     /// Alice, if this host mines her branch of a 51 % attack.
     pub(in crate::play) fn double_spender_at(&self, host: usize) -> Option<&Person> {
-        (self.attacker.at_work == Some(Kind::Attack) && host == self.spare(0)).then(|| &self.people[ATTACKER])
+        (self.attacker.at_work == Some(Kind::Attack) && host == spare_host(&self.world, 0))
+            .then(|| &self.people()[ATTACKER])
     }
 
     /// The node that the merchant asks: his home node, or another one while that is down.
     fn merchants(&self) -> usize {
-        let home = self.people[MERCHANT].home;
-        let honest = self.honest();
+        let home = self.people()[MERCHANT].home;
+        let honest = honest_nodes(&self.world);
         if honest.contains(&home) { home } else { honest.first().copied().unwrap_or(home) }
     }
 
@@ -97,8 +99,7 @@ impl Play {
             race.shown.is_paused = held;
         }
 
-        self.mining.is_held = held;
-        self.mining.change(&mut self.world);
+        self.mining.set_paused(&mut self.world, held);
         // While nobody mines, nothing else would tell that the attack waits.
         self.world.tell(What::Attackers);
     }
@@ -131,7 +132,8 @@ impl Play {
     /// The attack begins when all honest nodes have the same tip. Otherwise some of them would not take part in the
     /// race.
     fn pay_when_calm(&mut self) {
-        let tips: Vec<Option<BlockHash>> = self.honest().into_iter().map(|node| self.world.tip(node)).collect();
+        let tips: Vec<Option<BlockHash>> =
+            honest_nodes(&self.world).into_iter().map(|node| self.world.tip(node)).collect();
         let agree = tips.windows(2).all(|pair| pair[0] == pair[1]);
         if agree && self.world.node(self.merchants()).is_some() {
             if let Err(refusal) = self.pay_merchant() {
@@ -152,22 +154,21 @@ impl Play {
     fn pay_merchant(&mut self) -> Result<(), Refusal> {
         let merchants = self.merchants();
         let both = self.sign_twice(MERCHANT, merchants)?;
-        let attacker = self.spare(0);
+        let attacker = spare_host(&self.world, 0);
         self.world.start_copy(attacker, merchants, &[]);
         self.world.hand_in(attacker, both.conflict.clone());
-        for node in self.honest() {
+        for node in honest_nodes(&self.world) {
             self.world.hand_in(node, both.payment.clone());
         }
         self.tell_payments(&both, MERCHANT, merchants, attacker);
-        let fork = self.running(merchants)?.chain().tip();
+        let fork = running_node(&self.world, merchants)?.chain().tip();
         let now = self.world.now();
         if let Some(race) = self.attacker.attack.as_mut() {
             race.paid_at = now;
             race.shown.start_at(fork.height, fork.hash);
             race.shown.paid(&both.payment, &both.conflict);
-            self.mining.attacker = Some((attacker, race.share_percent));
+            self.mining.add_attacker(&mut self.world, attacker, race.share_percent);
         }
-        self.mining.change(&mut self.world);
         // A merchant who waits for no confirmation ships at once.
         self.continue_race();
         Ok(())
@@ -178,7 +179,7 @@ impl Play {
         else {
             return;
         };
-        let (merchants, attacker) = (self.merchants(), self.spare(0));
+        let (merchants, attacker) = (self.merchants(), spare_host(&self.world, 0));
         let (Some(honest), Some(own)) = (self.world.node(merchants), self.world.node(attacker)) else {
             return;
         };
@@ -196,7 +197,7 @@ impl Play {
             published,
             ..Chains::default()
         };
-        for node in self.honest().into_iter().filter_map(|node| self.world.node(node)) {
+        for node in honest_nodes(&self.world).into_iter().filter_map(|node| self.world.node(node)) {
             chains.add_honest_tip(node.chain().tip().height, node.chain().tip().work);
         }
 
@@ -212,12 +213,12 @@ impl Play {
 
     /// After she has published, the chain of her node may contain blocks of others too.
     fn her_blocks_above(&self, fork: Height) -> Vec<PrivateBlock> {
-        let host = self.spare(0);
+        let host = spare_host(&self.world, 0);
         let paid_lock =
             |hash: &BlockHash| Some(self.world.body(host, hash)?.transactions.first()?.outputs.first()?.lock);
 
         let mut hashes = self.blocks_above(host, fork);
-        hashes.retain(|hash| paid_lock(hash) == Some(self.people[ATTACKER].lock));
+        hashes.retain(|hash| paid_lock(hash) == Some(self.people()[ATTACKER].lock));
         self.private_blocks(host, hashes)
     }
 
@@ -234,8 +235,8 @@ impl Play {
     fn publish(&mut self) {
         self.hold_miners(true);
 
-        let attacker = self.spare(0);
-        for node in self.some_honest() {
+        let attacker = spare_host(&self.world, 0);
+        for node in attacker_peers(&self.world) {
             self.world.call_again((attacker, node));
         }
         let now = self.world.now();
@@ -279,7 +280,7 @@ impl Play {
         };
 
         // Her branch spreads from any node that has it.
-        if self.honest().into_iter().any(|node| self.confirmations(node, &conflict, fork) > 0) {
+        if honest_nodes(&self.world).into_iter().any(|node| self.confirmations(node, &conflict, fork) > 0) {
             return PaymentStatus::Replaced;
         }
 

@@ -17,6 +17,7 @@ use tally_wire::Message;
 
 use crate::play::actions::nobody_mines;
 use crate::play::attackers::{Kind, counted};
+use crate::play::hosts::{attacker_peers, honest_nodes, running_node, spare_host};
 use crate::play::{Done, Play, Refusal};
 use crate::world::news::Alarm;
 
@@ -62,17 +63,17 @@ fn share_by_theory(share: f64, gamma: f64) -> f64 {
 impl Play {
     /// The host on which the pool mines.
     fn pool_host(&self) -> usize {
-        self.spare(0)
+        spare_host(&self.world, 0)
     }
 
     /// The host that listens and publishes.
     fn spy(&self) -> usize {
-        self.spare(1)
+        spare_host(&self.world, 1)
     }
 
     pub(in crate::play) fn start_selfish(&mut self, share_percent: u32) -> Result<Done, Refusal> {
         self.check_attacker(share_percent)?;
-        let peers = self.some_honest();
+        let peers = attacker_peers(&self.world);
         let first = *peers.first().ok_or_else(nobody_mines)?;
         self.begin_attacking(Kind::Selfish);
         let (pool_host, spy) = (self.pool_host(), self.spy());
@@ -86,10 +87,9 @@ impl Play {
             share_by_theory: share_by_theory(share, 0.0),
             ..SelfishPool::default()
         };
-        let start = self.running(first)?.chain().tip().height;
+        let start = running_node(&self.world, first)?.chain().tip().height;
         self.attacker.selfish = Some(Pool { shown, start, ..Pool::default() });
-        self.mining.attacker = Some((pool_host, share_percent));
-        self.mining.change(&mut self.world);
+        self.mining.add_attacker(&mut self.world, pool_host, share_percent);
         self.follow([pool_host, spy]);
         Ok(Done::Changed)
     }
@@ -177,7 +177,7 @@ impl Play {
             return;
         };
         let (mut all, mut chosen) = (0, 0);
-        for node in self.honest() {
+        for node in honest_nodes(&self.world) {
             let share = u64::from(self.share(node));
             all += share;
             chosen += if self.world.tip(node) == Some(own) { share } else { 0 };
