@@ -24,7 +24,7 @@ impl Play {
     }
 
     fn dispatch(&mut self, action: &Action) -> Result<Done, Refusal> {
-        let Play { world, topology, people, mining, .. } = self;
+        let Play { world, topology, people, mining, attackers, .. } = self;
 
         match *action {
             Action::Mine { node, blocks: None } => self.mine(node),
@@ -45,13 +45,16 @@ impl Play {
             Action::Start { node } => self.start(node),
             Action::Upgrade { node } => self.upgrade(node),
 
-            Action::Attack { share, confirmations, steps } => self.start_attack(percent(share), confirmations, steps),
-            Action::GoOn {} => self.go_on(),
-            Action::StopAttack {} => self.stop_attack(),
-            Action::Selfish { share } => self.start_selfish(percent(share)),
-            Action::StopSelfish {} => self.stop_selfish(),
-            Action::Eclipse { node } => self.start_eclipse(node),
-            Action::EndEclipse {} => self.end_eclipse(),
+            Action::Attack { share, confirmations, steps } => {
+                changed(attackers.start_race(world, mining, people, percent(share), confirmations, steps))
+            }
+            Action::GoOn {} => changed(attackers.resume_race(world, mining, people)),
+            Action::StopAttack {} => changed(attackers.stop_race(world, mining, people)),
+            Action::Selfish { share } => changed(attackers.start_selfish(world, mining, percent(share))),
+            Action::StopSelfish {} => changed(attackers.stop_selfish(world, mining)),
+            Action::Eclipse { node } => changed(attackers.start_eclipse(world, mining, people, topology, node)),
+            Action::EndEclipse {} => changed(attackers.stop_eclipse(world, mining, topology)),
+
             _ => Err(Refusal::plain("refusal.not-simulated")),
         }
     }

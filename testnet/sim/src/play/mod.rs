@@ -28,7 +28,7 @@ use tally_testnet_core::coins::Coin;
 use crate::events::{LogHash, VirtualTime};
 use crate::network::regions::Region;
 use crate::network::{Latency, Link, Network};
-use crate::play::attackers::Attacker;
+use crate::play::attackers::Attackers;
 use crate::play::history::make_history;
 use crate::play::hosts::SPARE_HOSTS;
 use crate::play::mining::Mining;
@@ -56,7 +56,7 @@ pub struct Play {
     topology: Topology,
     people: People,
     mining: Mining,
-    attacker: Attacker,
+    attackers: Attackers,
 }
 
 impl Play {
@@ -90,7 +90,7 @@ impl Play {
         mining.reschedule(&mut world);
         people.schedule_payment(&mut world);
 
-        Ok(Play { world, recorder: Recorder::new(settings), topology, people, mining, attacker: Attacker::default() })
+        Ok(Play { world, recorder: Recorder::new(settings), topology, people, mining, attackers: Attackers::default() })
     }
 
     /// The world of a story at its beginning. While time passes, the user's actions happen again, until the user does
@@ -147,7 +147,7 @@ impl Play {
     }
 
     fn handle(&mut self, callback: Callback) {
-        let Play { world, people, mining, .. } = self;
+        let Play { world, people, mining, attackers, .. } = self;
 
         match callback {
             Callback::Rings(Alarm::Mine(generation)) => {
@@ -156,14 +156,15 @@ impl Play {
                 }
             }
             Callback::Rings(Alarm::Pay) => people.pay_at_random(world),
-            Callback::Rings(Alarm::Attack(turn)) => self.attacker_wakes(turn),
-            Callback::HasNewTip(host) => self.attacker_sees_tip(host),
+            Callback::Rings(Alarm::Attack(generation)) => attackers.on_alarm(world, mining, people, generation),
+            Callback::HasNewTip(host) => attackers.on_new_tip(world, mining, people, host),
         }
     }
 
     /// A host finds a block now. The coinbase of a selfish pool or of an eclipse names nobody.
     fn find_block(&mut self, host: usize) -> Option<(BlockHash, Height)> {
-        if let Some(alice) = self.double_spender_at(host) {
+        if let Some(index) = self.attackers.double_spender_at(&self.world, host) {
+            let alice = &self.people.all()[index];
             let memo = alice.name.parse::<MinerName>().ok()?.memo_part();
             return self.world.find_block_on(host, alice.lock, &memo);
         }
@@ -305,15 +306,21 @@ impl Play {
 
     /// The attack under way, or the last one.
     pub fn attack(&self) -> Option<&AttackState> {
-        self.attacker.attack.as_ref().map(|attack| &attack.shown)
+        self.attackers.race()
     }
 
     pub fn selfish(&self) -> Option<&Pool> {
-        self.attacker.selfish.as_ref()
+        self.attackers.pool()
+    }
+
+    /// The highest block that the pool has published, with a host that has it. The others know it too, but follow it
+    /// only if it is better than theirs.
+    pub fn published_by_pool(&self) -> Option<(usize, BlockHash, Height)> {
+        self.selfish()?.last_published(&self.world)
     }
 
     pub fn eclipse(&self) -> Option<&Siege> {
-        self.attacker.eclipse.as_ref()
+        self.attackers.siege()
     }
 
     /// Every branch that a node knows, the best one first.

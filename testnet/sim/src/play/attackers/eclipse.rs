@@ -3,12 +3,16 @@
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::Eclipse;
 
-use crate::play::attackers::{ATTACKER, DoubleSpend, Kind, MERCHANT, counted};
-use crate::play::hosts::{SPARE_HOSTS, honest_nodes, running_node, spare_host};
-use crate::play::{Done, Play, Refusal};
+use crate::play::attackers::chains::{block_count, blocks_above, confirmations};
+use crate::play::attackers::double_spend::{ATTACKER, DoubleSpend, MERCHANT};
+use crate::play::hosts::{SPARE_HOSTS, date_ms, honest_nodes, spare_host};
+use crate::play::mining::Mining;
+use crate::play::people::People;
+use crate::play::topology::Topology;
+use crate::world::World;
 
 /// The attacker's part of the whole hash rate. With less, the victim would notice how slow its blocks are.
-const SHARE_PERCENT: u32 = 30;
+pub(super) const SHARE_PERCENT: u32 = 30;
 
 /// The eclipse under way, or the last one: all peers of a node belong to the attacker, so the node sees the chain that
 /// the attacker shows.
@@ -30,76 +34,85 @@ pub struct Siege {
     witness: Option<usize>,
 }
 
-impl Play {
-    pub(in crate::play) fn start_eclipse(&mut self, victim: usize) -> Result<Done, Refusal> {
-        self.check_attacker(SHARE_PERCENT)?;
-        let fork = running_node(&self.world, victim)?.chain().tip().height;
-        self.begin_attacking(Kind::Eclipse);
-        self.topology.isolate(&mut self.world, victim);
-        let peers: Vec<usize> = (0..SPARE_HOSTS).map(|number| spare_host(&self.world, number)).collect();
-        for (number, peer) in peers.iter().enumerate() {
-            let calls = [&[victim], &peers[..number]].concat();
-            self.world.start_copy(*peer, victim, &calls);
+impl Siege {
+    /// Replaces the peers of a running node by the attacker's hosts.
+    pub(super) fn start(
+        world: &mut World,
+        mining: &mut Mining,
+        people: &People,
+        topology: &mut Topology,
+        victim: usize,
+    ) -> Siege {
+        let fork = Height::new(world.height(victim));
+        let witness = honest_nodes(world).into_iter().find(|node| *node != victim);
+
+        topology.isolate(world, victim);
+        let peers: Vec<usize> = (0..SPARE_HOSTS).map(|index| spare_host(world, index)).collect();
+        for (index, peer) in peers.iter().enumerate() {
+            let outbound = [&[victim], &peers[..index]].concat();
+            world.start_copy(*peer, victim, &outbound);
         }
-        let is_merchant = |(number, home): (usize, usize)| (number != ATTACKER && home == victim).then_some(number);
-        let homes = self.people().iter().map(|person| person.home).enumerate();
-        let merchant = homes.filter_map(is_merchant).next().unwrap_or(MERCHANT);
-        let witness = honest_nodes(&self.world).into_iter().find(|node| *node != victim);
+
+        let mut shown = Eclipse { victim, started_ms: date_ms(world.now().as_millis()), ..Eclipse::default() };
         // The attacker may have no money.
-        let both = self.deceive(merchant, victim, &peers).ok();
-        let shown = Eclipse {
-            victim,
-            started_ms: self.date_ms(self.now_ms()),
-            payment: both.as_ref().map(|both| both.payment.txid()),
-            conflict: both.as_ref().map(|both| both.conflict.txid()),
-            ..Eclipse::default()
-        };
-        self.mining.add_attacker(&mut self.world, peers[0], SHARE_PERCENT);
-        self.attacker.eclipse = Some(Siege { shown, is_over: false, peers, confirmations_seen: 0, fork, witness });
-        self.follow([victim].into_iter().chain(witness));
-        Ok(Done::Changed)
+        if let Ok(double_spend) = DoubleSpend::sign(world, people, merchant_at(people, victim), victim) {
+            submit_to_both_sides(world, &double_spend, victim, &peers);
+            shown.payment = Some(double_spend.payment.txid());
+            shown.conflict = Some(double_spend.conflict.txid());
+        }
+
+        mining.add_attacker(world, peers[0], SHARE_PERCENT);
+
+        let siege = Siege { shown, is_over: false, peers, confirmations_seen: 0, fork, witness };
+        siege.follow_chains(world);
+        siege
     }
 
-    /// Makes both payments, each to those who shall see it.
-    fn deceive(&mut self, merchant: usize, victim: usize, peers: &[usize]) -> Result<DoubleSpend, Refusal> {
-        let both = self.sign_twice(merchant, victim)?;
-        for host in peers.iter().copied().chain([victim]) {
-            self.world.hand_in(host, both.payment.clone());
-        }
-        let others: Vec<usize> = honest_nodes(&self.world).into_iter().filter(|node| *node != victim).collect();
-        for node in &others {
-            self.world.hand_in(*node, both.conflict.clone());
-        }
-        self.tell_payments(&both, merchant, victim, others.first().copied().unwrap_or(victim));
-        Ok(both)
-    }
+    /// Connects the victim to its honest peers again.
+    pub(super) fn stop(&mut self, world: &mut World, topology: &mut Topology) {
+        self.is_over = true;
+        topology.end_isolation(world);
 
-    pub(in crate::play) fn end_eclipse(&mut self) -> Result<Done, Refusal> {
-        self.check_at_work(Kind::Eclipse)?;
-        self.end_attacking();
-        let Some(siege) = &mut self.attacker.eclipse else {
-            return Ok(Done::Changed);
-        };
-        siege.is_over = true;
-        let (victim, witness) = (siege.shown.victim, siege.witness);
-        self.topology.end_isolation(&mut self.world);
         // What happens to the payment now is the point of it all.
-        self.follow([victim].into_iter().chain(witness));
-        Ok(Done::Changed)
+        self.follow_chains(world);
     }
 
     /// The victim or the others have a new tip.
-    pub(super) fn watch_victim(&mut self) {
-        let Some(Siege { shown: Eclipse { victim, payment, .. }, fork, witness, .. }) = &self.attacker.eclipse else {
-            return;
-        };
-        let confirmations = payment.map_or(0, |payment| self.confirmations(*victim, &payment, *fork));
-        let victim_blocks = counted(self.blocks_above(*victim, *fork).len());
-        let honest_blocks = witness.map_or(0, |witness| counted(self.blocks_above(witness, *fork).len()));
-        if let Some(Siege { shown, confirmations_seen, .. }) = &mut self.attacker.eclipse {
-            *confirmations_seen = confirmations.max(*confirmations_seen);
-            (shown.confirmations, shown.victim_blocks, shown.honest_blocks) =
-                (confirmations, victim_blocks, honest_blocks);
-        }
+    pub(super) fn observe_chains(&mut self, world: &World) {
+        let Eclipse { victim, payment, .. } = self.shown;
+
+        self.shown.confirmations = payment.map_or(0, |payment| confirmations(world, victim, &payment, self.fork));
+        self.confirmations_seen = self.confirmations_seen.max(self.shown.confirmations);
+
+        self.shown.victim_blocks = self.blocks_since_fork(world, victim);
+        self.shown.honest_blocks = self.witness.map_or(0, |witness| self.blocks_since_fork(world, witness));
     }
+
+    fn blocks_since_fork(&self, world: &World, node: usize) -> u32 {
+        block_count(blocks_above(world, node, self.fork).len())
+    }
+
+    fn follow_chains(&self, world: &mut World) {
+        world.follow([self.shown.victim].into_iter().chain(self.witness));
+    }
+}
+
+/// The person who is deceived: the first one whose home is the victim, or else the usual merchant.
+fn merchant_at(people: &People, victim: usize) -> usize {
+    let mut all = people.all().iter().enumerate();
+    all.position(|(index, person)| index != ATTACKER && person.home == victim).unwrap_or(MERCHANT)
+}
+
+/// The victim and its peers get the payment. All other nodes get the conflicting transaction.
+fn submit_to_both_sides(world: &mut World, double_spend: &DoubleSpend, victim: usize, peers: &[usize]) {
+    for host in peers.iter().copied().chain([victim]) {
+        world.hand_in(host, double_spend.payment.clone());
+    }
+
+    let others: Vec<usize> = honest_nodes(world).into_iter().filter(|node| *node != victim).collect();
+    for node in &others {
+        world.hand_in(*node, double_spend.conflict.clone());
+    }
+
+    double_spend.report(world, victim, others.first().copied().unwrap_or(victim));
 }

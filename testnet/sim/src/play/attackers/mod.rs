@@ -1,214 +1,270 @@
 //! Attackers who play by the nodes' protocol: their blocks are real ones, and the honest nodes follow their own rules.
 //!
-//! One attacker is at work at a time. She has a few hosts beyond those of the network, which run only when needed.
+//! One attack runs at a time, on the spare hosts. [`Attackers`] starts and ends it, and passes the world's callbacks on
+//! to it.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it, and none has access to [`Attackers`].
+//!
+//! | module | what |
+//! |---|---|
+//! | `chains` | how attackers read the chains of hosts, and copy blocks between them |
+//! | `double_spend` | two transactions that spend the same coins |
+//! | `race` | the 51 % attack |
+//! | [`selfish`] | selfish mining |
+//! | [`eclipse`] | the eclipse attack |
 
+mod chains;
+mod double_spend;
 pub mod eclipse;
 mod race;
 pub mod selfish;
 
-use std::sync::Arc;
-
 use serde_json::json;
-use tally_primitives::block::Block;
-use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::transaction::Transaction;
-use tally_primitives::units::{Amount, Height};
-use tally_testnet_core::attack::{PRICE_TALLY, PRICE_WITH_CHANGE_TALLY, PrivateBlock};
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::languages::LocalizedMessage;
+use tally_testnet_core::refusal::Refusal;
 
 use crate::play::actions::nobody_mines;
-use crate::play::hosts::{SPARE_HOSTS, spare_host};
-use crate::play::people::Order;
+use crate::play::attackers::double_spend::ATTACKER;
+use crate::play::attackers::eclipse::Siege;
+use crate::play::attackers::race::Race;
+use crate::play::attackers::selfish::Pool;
+use crate::play::hosts::{SPARE_HOSTS, honest_nodes, running_node, spare_host};
+use crate::play::mining::Mining;
+use crate::play::people::People;
 use crate::play::settings::within;
-use crate::play::{Play, Refusal};
-use crate::world::news::What;
+use crate::play::topology::Topology;
+use crate::world::World;
+use crate::world::news::{Alarm, What};
 
 /// The greatest share of the whole hash rate that an attacker can have, in percent.
 const MAX_SHARE_PERCENT: u32 = 95;
 
-/// Who attacks, and who is deceived.
-const ATTACKER: usize = 0;
-const MERCHANT: usize = 1;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Attack,
+enum Kind {
+    Race,
     Selfish,
     Eclipse,
 }
 
-/// All attackers so far, the last one of each kind.
-#[derive(Debug, Default)]
-pub(super) struct Attacker {
-    pub attack: Option<race::Race>,
-    pub selfish: Option<selfish::Pool>,
-    pub eclipse: Option<eclipse::Siege>,
-    at_work: Option<Kind>,
-    /// Counts attackers. An alarm of an earlier one means nothing.
-    turn: u32,
-}
-
-/// Two payments of the same coins. A chain can contain only one of them.
-#[derive(Clone, Debug)]
-struct DoubleSpend {
-    /// To the merchant.
-    payment: Arc<Transaction>,
-    /// Back to the attacker.
-    conflict: Arc<Transaction>,
-}
-
 impl Kind {
-    /// The key of its name.
-    const fn name(self) -> &'static str {
-        match self {
-            Kind::Attack => "attacker.attack",
+    fn name(self) -> LocalizedMessage {
+        LocalizedMessage::plain(match self {
+            Kind::Race => "attacker.attack",
             Kind::Selfish => "attacker.selfish",
             Kind::Eclipse => "attacker.eclipse",
-        }
+        })
     }
 }
 
-impl Play {
-    fn check_attacker(&self, share_percent: u32) -> Result<(), Refusal> {
-        if let Some(kind) = self.attacker.at_work {
-            return Err(Refusal::new("refusal.busy", json!({ "what": LocalizedMessage::plain(kind.name()) }))
-                .with_hint("hint.wait"));
-        }
-        within("range.attacker", share_percent.into(), 1, MAX_SHARE_PERCENT.into())?;
-        if self.mining.has_hash_rate() { Ok(()) } else { Err(nobody_mines()) }
+/// The last attack of each kind. An attack stays here after its end, because a stage still shows its result.
+#[derive(Debug, Default)]
+pub(super) struct Attackers {
+    race: Option<Race>,
+    pool: Option<Pool>,
+    siege: Option<Siege>,
+    running: Option<Kind>,
+    /// Counts the attacks, so that an alarm of an earlier one can be ignored.
+    generation: u32,
+}
+
+impl Attackers {
+    pub fn race(&self) -> Option<&AttackState> {
+        self.race.as_ref().map(Race::shown)
     }
 
-    fn begin_attacking(&mut self, kind: Kind) {
-        self.attacker.at_work = Some(kind);
-        self.attacker.turn += 1;
-        self.follow([]);
-        self.world.tell(What::Attackers);
+    pub fn pool(&self) -> Option<&Pool> {
+        self.pool.as_ref()
     }
 
-    fn check_at_work(&self, kind: Kind) -> Result<(), Refusal> {
-        let is_at_work = self.attacker.at_work == Some(kind);
-        let nothing = || Refusal::new("refusal.nothing", json!({ "what": LocalizedMessage::plain(kind.name()) }));
-        is_at_work.then_some(()).ok_or_else(nothing)
+    pub fn siege(&self) -> Option<&Siege> {
+        self.siege.as_ref()
     }
 
-    fn end_attacking(&mut self) {
-        self.attacker.at_work = None;
-        self.follow([]);
-        self.mining.remove_attacker(&mut self.world);
-        for number in 0..SPARE_HOSTS {
-            let host = spare_host(&self.world, number);
-            self.world.kill(host);
-        }
-        self.world.tell(What::Attackers);
+    /// The index of Alice, if this host mines her branch of a 51 % attack.
+    pub fn double_spender_at(&self, world: &World, host: usize) -> Option<usize> {
+        (self.running == Some(Kind::Race) && host == race::attacker_host(world)).then_some(ATTACKER)
     }
 
-    /// From now on the attacker acts when one of these hosts has a new tip.
-    fn follow(&mut self, hosts: impl IntoIterator<Item = usize>) {
-        self.world.follow(hosts);
-    }
+    /// A host that the attacker follows has a new tip.
+    pub fn on_new_tip(&mut self, world: &mut World, mining: &mut Mining, people: &People, host: usize) {
+        let alarm = self.alarm();
 
-    pub(super) fn attacker_sees_tip(&mut self, host: usize) {
-        match self.attacker.at_work {
-            Some(Kind::Attack) => self.continue_race(),
-            Some(Kind::Selfish) => self.pool_sees_tip(host),
+        match self.running {
+            Some(Kind::Race) => self.advance_race(world, mining, people),
+            Some(Kind::Selfish) => {
+                if let Some(pool) = &mut self.pool {
+                    pool.on_new_tip(world, host, alarm);
+                }
+            }
             // The victim's chain is also of interest when its peers are honest again.
-            Some(Kind::Eclipse) | None => self.watch_victim(),
+            Some(Kind::Eclipse) | None => {
+                if let Some(siege) = &mut self.siege {
+                    siege.observe_chains(world);
+                }
+            }
         }
-        self.world.tell(What::Attackers);
+
+        world.tell(What::Attackers);
     }
 
-    pub(super) fn attacker_wakes(&mut self, turn: u32) {
-        if turn != self.attacker.turn {
+    pub fn on_alarm(&mut self, world: &mut World, mining: &mut Mining, people: &People, generation: u32) {
+        if generation != self.generation {
             return;
         }
-        match self.attacker.at_work {
-            Some(Kind::Attack) => self.continue_race(),
-            Some(Kind::Selfish) => self.measure_tie(),
+
+        match self.running {
+            Some(Kind::Race) => self.advance_race(world, mining, people),
+            Some(Kind::Selfish) => {
+                if let Some(pool) = &mut self.pool {
+                    pool.measure_tie(world, mining);
+                }
+            }
             Some(Kind::Eclipse) | None => {}
         }
-        self.world.tell(What::Attackers);
+
+        world.tell(What::Attackers);
     }
 
-    /// Signs a payment to a merchant and one of the same coins to the attacker herself, with the coins that a node
-    /// sees.
-    fn sign_twice(&self, merchant: usize, node: usize) -> Result<DoubleSpend, Refusal> {
-        let amount = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
-        let order = |to| Order::new(ATTACKER, to, amount);
+    /// With `steps` the attack waits for the user before each of its phases.
+    pub fn start_race(
+        &mut self,
+        world: &mut World,
+        mining: &mut Mining,
+        people: &People,
+        share_percent: u32,
+        confirmations: u32,
+        steps: bool,
+    ) -> Result<(), Refusal> {
+        self.check_can_start(mining, share_percent)?;
+        Race::check_can_start(world, people, confirmations)?;
 
-        let with_change =
-            Order::new(ATTACKER, merchant, Amount::from_tally(PRICE_WITH_CHANGE_TALLY).unwrap_or_default());
-        let coins = self
-            .people
-            .select_coins(&self.world, &with_change, node)
-            .or_else(|_| self.people.select_coins(&self.world, &order(merchant), node))?;
-
-        let sign = |to| Arc::new(self.people.sign(&self.world, &order(to), &coins));
-        Ok(DoubleSpend { payment: sign(merchant), conflict: sign(ATTACKER) })
+        self.begin(world, Kind::Race);
+        self.race = Some(Race::new(world, share_percent, confirmations, steps, self.alarm()));
+        self.advance_race(world, mining, people);
+        Ok(())
     }
 
-    /// Tells who pays whom, which the payments do not show, and the nodes that get them first.
-    fn tell_payments(&mut self, both: &DoubleSpend, merchant: usize, node: usize, others: usize) {
-        let amount = Amount::from_tally(PRICE_TALLY).unwrap_or_default();
-        for (payment, to, node) in [(&both.payment, merchant, node), (&both.conflict, ATTACKER, others)] {
-            self.world.tell(What::Paid { txid: payment.txid(), from: ATTACKER, to, amount, node, by_chance: false });
+    /// Lets a race that waits for the user enter its next phase.
+    pub fn resume_race(&mut self, world: &mut World, mining: &mut Mining, people: &People) -> Result<(), Refusal> {
+        self.check_running(Kind::Race)?;
+
+        if let Some(race) = &mut self.race {
+            race.resume(world, mining)?;
+        }
+        self.advance_race(world, mining, people);
+        Ok(())
+    }
+
+    pub fn stop_race(&mut self, world: &mut World, mining: &mut Mining, people: &People) -> Result<(), Refusal> {
+        self.check_running(Kind::Race)?;
+
+        if let Some(race) = &mut self.race {
+            race.abort(world, people, &LocalizedMessage::plain("story.stopped"));
+        }
+        self.end(world, mining);
+        Ok(())
+    }
+
+    fn advance_race(&mut self, world: &mut World, mining: &mut Mining, people: &People) {
+        let Some(race) = &mut self.race else { return };
+
+        race.advance(world, mining, people);
+        if race.is_over() {
+            self.end(world, mining);
         }
     }
 
-    fn pass_on_blocks(&mut self, from: usize, to: usize) {
-        for block in self.missing_blocks(from, to) {
-            self.world.submit_block(to, block);
+    pub fn start_selfish(&mut self, world: &mut World, mining: &mut Mining, share_percent: u32) -> Result<(), Refusal> {
+        self.check_can_start(mining, share_percent)?;
+        let origin = *honest_nodes(world).first().ok_or_else(nobody_mines)?;
+
+        self.begin(world, Kind::Selfish);
+        self.pool = Some(Pool::start(world, mining, origin, share_percent));
+        Ok(())
+    }
+
+    pub fn stop_selfish(&mut self, world: &mut World, mining: &mut Mining) -> Result<(), Refusal> {
+        self.check_running(Kind::Selfish)?;
+
+        if let Some(pool) = &mut self.pool {
+            pool.stop();
         }
+        self.end(world, mining);
+        Ok(())
     }
 
-    /// The blocks of a host's chain that another one does not have, the lowest first.
-    fn missing_blocks(&self, from: usize, to: usize) -> Vec<Arc<Block>> {
-        let (Some(tip), Some(there)) = (self.world.tip(from), self.world.node(to)) else {
-            return Vec::new();
-        };
-        let mut missing = Vec::new();
-        let mut hash = tip;
-        while !there.chain().has_body(&hash)
-            && let Some(block) = self.world.body(from, &hash)
-        {
-            hash = block.header.prev_block;
-            missing.push(block);
+    pub fn start_eclipse(
+        &mut self,
+        world: &mut World,
+        mining: &mut Mining,
+        people: &People,
+        topology: &mut Topology,
+        victim: usize,
+    ) -> Result<(), Refusal> {
+        self.check_can_start(mining, eclipse::SHARE_PERCENT)?;
+        running_node(world, victim)?;
+
+        self.begin(world, Kind::Eclipse);
+        self.siege = Some(Siege::start(world, mining, people, topology, victim));
+        Ok(())
+    }
+
+    pub fn stop_eclipse(
+        &mut self,
+        world: &mut World,
+        mining: &mut Mining,
+        topology: &mut Topology,
+    ) -> Result<(), Refusal> {
+        self.check_running(Kind::Eclipse)?;
+
+        self.end(world, mining);
+        if let Some(siege) = &mut self.siege {
+            siege.stop(world, topology);
         }
-        missing.reverse();
-        missing
+        Ok(())
     }
 
-    /// The blocks of a host's chain above a height, the lowest first.
-    fn blocks_above(&self, host: usize, height: Height) -> Vec<BlockHash> {
-        let Some(chain) = self.world.node(host).map(|node| node.chain()) else {
-            return Vec::new();
-        };
-        let heights = height.get() + 1..=chain.tip().height.get();
-        heights.filter_map(|height| chain.block_at(Height::new(height))).collect()
+    fn check_can_start(&self, mining: &Mining, share_percent: u32) -> Result<(), Refusal> {
+        if let Some(kind) = self.running {
+            return Err(Refusal::new("refusal.busy", json!({ "what": kind.name() })).with_hint("hint.wait"));
+        }
+        within("range.attacker", share_percent.into(), 1, MAX_SHARE_PERCENT.into())?;
+        if mining.has_hash_rate() { Ok(()) } else { Err(nobody_mines()) }
     }
 
-    /// Blocks of an attacker's chain, as a stage shows them.
-    fn private_blocks(&self, host: usize, blocks: Vec<BlockHash>) -> Vec<PrivateBlock> {
-        let Some(chain) = self.world.node(host).map(|node| node.chain()) else {
-            return Vec::new();
-        };
-        let describe = |hash: BlockHash| {
-            Some(PrivateBlock { hash, prev: chain.header(&hash)?.prev_block, height: chain.height_of(&hash)? })
-        };
-        blocks.into_iter().filter_map(describe).collect()
+    fn check_running(&self, kind: Kind) -> Result<(), Refusal> {
+        if self.running != Some(kind) {
+            return Err(Refusal::new("refusal.nothing", json!({ "what": kind.name() })));
+        }
+        Ok(())
     }
 
-    /// The confirmations of a payment that a host's node sees, if its block is above this height.
-    fn confirmations(&self, host: usize, txid: &Txid, above: Height) -> u32 {
-        let has_payment = |hash: &BlockHash| {
-            let block = self.world.body(host, hash);
-            block.is_some_and(|block| block.transactions.iter().any(|transaction| transaction.txid() == *txid))
-        };
-        let blocks = self.blocks_above(host, above);
-        let place = blocks.iter().position(has_payment);
-        place.map_or(0, |place| counted(blocks.len() - place))
-    }
-}
+    fn begin(&mut self, world: &mut World, kind: Kind) {
+        self.running = Some(kind);
+        self.generation += 1;
 
-fn counted(number: usize) -> u32 {
-    u32::try_from(number).unwrap_or(u32::MAX)
+        // An eclipse that has ended still follows its victim.
+        world.follow([]);
+        world.tell(What::Attackers);
+    }
+
+    fn end(&mut self, world: &mut World, mining: &mut Mining) {
+        self.running = None;
+        world.follow([]);
+
+        mining.remove_attacker(world);
+        for index in 0..SPARE_HOSTS {
+            world.kill(spare_host(world, index));
+        }
+
+        world.tell(What::Attackers);
+    }
+
+    /// The alarm that wakes the running attack.
+    fn alarm(&self) -> Alarm {
+        Alarm::Attack(self.generation)
+    }
 }

@@ -2,29 +2,33 @@
 //! `testnet attack`.
 
 use serde_json::json;
-use tally_primitives::hash::BlockHash;
+use tally_node_core::node::Node;
+use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::formula::{probability, terms};
 use tally_testnet_core::attack::{
     AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, PrivateBlock, Step,
 };
 use tally_testnet_core::languages::LocalizedMessage;
+use tally_testnet_core::refusal::Refusal;
 
 use crate::events::VirtualTime;
-use crate::play::attackers::{ATTACKER, Kind, MERCHANT};
-use crate::play::hosts::{attacker_peers, honest_nodes, running_node, spare_host};
-use crate::play::people::Person;
+use crate::play::attackers::chains::{blocks_above, confirmations, copy_missing_blocks, private_blocks};
+use crate::play::attackers::double_spend::{ATTACKER, DoubleSpend, MERCHANT};
+use crate::play::hosts::{attacker_peers, date_ms, honest_nodes, name_of, running_node, spare_host};
+use crate::play::mining::Mining;
+use crate::play::people::People;
 use crate::play::settings::within;
-use crate::play::{Done, Play, Refusal};
+use crate::world::World;
 use crate::world::news::{Alarm, What};
 
 const MAX_CONFIRMATIONS: u32 = 20;
 
-/// Between two looks whether all honest nodes agree, before the attack can begin.
-const LOOK_MICROS: u64 = 200_000;
+/// The time between two polls whether all honest nodes have the same tip, before the attack can begin.
+const POLL_MICROS: u64 = 200_000;
 
-/// How often she looks before she gives up: for a minute.
-const MAX_LOOKS: u32 = 300;
+/// The attacker polls for a minute before she abandons the attack.
+const MAX_POLLS: u32 = 300;
 
 /// How long the honest nodes may take to get her chain.
 const PUBLISH_MICROS: u64 = 120_000_000;
@@ -32,265 +36,266 @@ const PUBLISH_MICROS: u64 = 120_000_000;
 const PUBLISHING_PAUSE_MICROS: u64 = PUBLISHING_PAUSE_SECONDS * 1_000_000;
 
 #[derive(Debug)]
-pub(in crate::play) struct Race {
-    pub shown: AttackState,
+pub(super) struct Race {
+    /// What a stage shows.
+    shown: AttackState,
     share_percent: u32,
-    looks: u32,
+    /// When this alarm rings, [`Race::advance`] is called.
+    alarm: Alarm,
+    polls: u32,
     paid_at: VirtualTime,
     published_at: Option<VirtualTime>,
+    is_over: bool,
 }
 
-impl Play {
-    pub(in crate::play) fn start_attack(
-        &mut self,
-        share_percent: u32,
-        confirmations: u32,
-        steps: bool,
-    ) -> Result<Done, Refusal> {
-        self.check_attacker(share_percent)?;
+impl Race {
+    /// Fails if the merchant would wait for too many confirmations, or if the attacker cannot pay him.
+    pub fn check_can_start(world: &World, people: &People, confirmations: u32) -> Result<(), Refusal> {
         within("range.confirmations", confirmations.into(), 0, MAX_CONFIRMATIONS.into())?;
-        self.sign_twice(MERCHANT, self.merchants())?;
-        self.begin_attacking(Kind::Attack);
+        DoubleSpend::sign(world, people, MERCHANT, merchant_node(world, people))?;
+        Ok(())
+    }
+
+    pub fn new(world: &World, share_percent: u32, confirmations: u32, steps: bool, alarm: Alarm) -> Race {
         let terms = terms(f64::from(share_percent) / 100.0, confirmations, None);
-        let mut shown = AttackState::new(terms, probability(&terms), self.date_ms(self.now_ms()));
+        let mut shown = AttackState::new(terms, probability(&terms), date_ms(world.now().as_millis()));
         if !steps {
             shown.allow(Phase::Done);
         }
-        shown.node = Some(AttackersNode { name: self.name_of(spare_host(&self.world, 0)), rpc: String::new() });
+        shown.node = Some(AttackersNode { name: name_of(world, attacker_host(world)), rpc: String::new() });
         shown.story.push(LocalizedMessage::new("story.attacker", json!({ "percent": share_percent })));
-        let paid_at = self.world.now();
-        self.attacker.attack = Some(Race { shown, share_percent, looks: 0, paid_at, published_at: None });
-        self.continue_race();
-        Ok(Done::Changed)
+
+        Race { shown, share_percent, alarm, polls: 0, paid_at: world.now(), published_at: None, is_over: false }
     }
 
-    pub(in crate::play) fn go_on(&mut self) -> Result<Done, Refusal> {
-        self.check_at_work(Kind::Attack)?;
-        let no_wait = || Refusal::plain("refusal.no-wait");
-        let race = self.attacker.attack.as_mut().ok_or_else(no_wait)?;
-        race.shown.allow(race.shown.waits_for.ok_or_else(no_wait)?);
-        self.hold_miners(false);
-        self.continue_race();
-        Ok(Done::Changed)
+    pub fn shown(&self) -> &AttackState {
+        &self.shown
     }
 
-    pub(in crate::play) fn stop_attack(&mut self) -> Result<Done, Refusal> {
-        self.check_at_work(Kind::Attack)?;
-        self.end_early(&LocalizedMessage::plain("story.stopped"));
-        Ok(Done::Changed)
+    pub fn is_over(&self) -> bool {
+        self.is_over
     }
 
-    /// Alice, if this host mines her branch of a 51 % attack.
-    pub(in crate::play) fn double_spender_at(&self, host: usize) -> Option<&Person> {
-        (self.attacker.at_work == Some(Kind::Attack) && host == spare_host(&self.world, 0))
-            .then(|| &self.people()[ATTACKER])
+    /// Looks at the chains, and takes the next step of the attack if one is due.
+    pub fn advance(&mut self, world: &mut World, mining: &mut Mining, people: &People) {
+        self.observe_chains(world, people);
+        if self.shown.waits_for.is_some() {
+            return;
+        }
+
+        match self.shown.next_step() {
+            Step::Wait => {
+                let undecided_for = self.published_at.map_or(0, |at| world.now().micros_since(at));
+                if undecided_for >= PUBLISH_MICROS {
+                    self.conclude(world, people);
+                } else if undecided_for >= PUBLISHING_PAUSE_MICROS && self.shown.is_paused {
+                    self.set_paused(world, mining, false);
+                }
+            }
+            Step::Ask(phase) => {
+                self.shown.waits_for = Some(phase);
+                self.set_paused(world, mining, true);
+            }
+            Step::Pay => self.pay_when_in_sync(world, mining, people),
+            Step::Publish => self.publish(world, mining),
+            Step::Judge => self.conclude(world, people),
+        }
     }
 
-    /// The node that the merchant asks: his home node, or another one while that is down.
-    fn merchants(&self) -> usize {
-        let home = self.people()[MERCHANT].home;
-        let honest = honest_nodes(&self.world);
-        if honest.contains(&home) { home } else { honest.first().copied().unwrap_or(home) }
+    /// Allows the phase for which the attack waits. Fails if it does not wait.
+    pub fn resume(&mut self, world: &mut World, mining: &mut Mining) -> Result<(), Refusal> {
+        let phase = self.shown.waits_for.ok_or(Refusal::plain("refusal.no-wait"))?;
+
+        self.shown.allow(phase);
+        self.set_paused(world, mining, false);
+        Ok(())
+    }
+
+    /// Ends the attack without a verdict.
+    pub fn abort(&mut self, world: &World, people: &People, reason: &LocalizedMessage) {
+        let status = self.payment_status(world, people);
+
+        self.shown.end_early(json!(reason));
+        self.shown.tell_payment(status);
+        self.is_over = true;
     }
 
     /// While an attack waits for the lecturer or publishes, all miners pause.
-    fn hold_miners(&mut self, held: bool) {
-        if let Some(race) = self.attacker.attack.as_mut() {
-            race.shown.is_paused = held;
-        }
+    fn set_paused(&mut self, world: &mut World, mining: &mut Mining, is_paused: bool) {
+        self.shown.is_paused = is_paused;
+        mining.set_paused(world, is_paused);
 
-        self.mining.set_paused(&mut self.world, held);
         // While nobody mines, nothing else would tell that the attack waits.
-        self.world.tell(What::Attackers);
-    }
-
-    pub(super) fn continue_race(&mut self) {
-        self.look_at_chains();
-        let now = self.world.now();
-        let Some(race) = self.attacker.attack.as_mut().filter(|race| race.shown.waits_for.is_none()) else {
-            return;
-        };
-        match race.shown.next_step() {
-            Step::Wait => {
-                let undecided_for = race.published_at.map_or(0, |at| now.micros_since(at));
-                if undecided_for >= PUBLISH_MICROS {
-                    self.conclude();
-                } else if undecided_for >= PUBLISHING_PAUSE_MICROS && race.shown.is_paused {
-                    self.hold_miners(false);
-                }
-            }
-            Step::Ask(next) => {
-                race.shown.waits_for = Some(next);
-                self.hold_miners(true);
-            }
-            Step::Pay => self.pay_when_calm(),
-            Step::Publish => self.publish(),
-            Step::Judge => self.conclude(),
-        }
+        world.tell(What::Attackers);
     }
 
     /// The attack begins when all honest nodes have the same tip. Otherwise some of them would not take part in the
     /// race.
-    fn pay_when_calm(&mut self) {
-        let tips: Vec<Option<BlockHash>> =
-            honest_nodes(&self.world).into_iter().map(|node| self.world.tip(node)).collect();
-        let agree = tips.windows(2).all(|pair| pair[0] == pair[1]);
-        if agree && self.world.node(self.merchants()).is_some() {
-            if let Err(refusal) = self.pay_merchant() {
-                self.end_early(&refusal.said());
+    fn pay_when_in_sync(&mut self, world: &mut World, mining: &mut Mining, people: &People) {
+        let tips: Vec<Option<BlockHash>> = honest_nodes(world).into_iter().map(|node| world.tip(node)).collect();
+        let is_in_sync = tips.windows(2).all(|pair| pair[0] == pair[1]);
+
+        if is_in_sync && world.node(merchant_node(world, people)).is_some() {
+            match self.pay_merchant(world, mining, people) {
+                // A merchant who waits for no confirmation ships at once.
+                Ok(()) => self.advance(world, mining, people),
+                Err(refusal) => self.abort(world, people, &refusal.said()),
             }
             return;
         }
-        let Some(race) = self.attacker.attack.as_mut() else {
-            return;
-        };
-        race.looks += 1;
-        if race.looks > MAX_LOOKS {
-            return self.end_early(&LocalizedMessage::plain("story.no-tip"));
+
+        self.polls += 1;
+        if self.polls > MAX_POLLS {
+            self.abort(world, people, &LocalizedMessage::plain("story.no-tip"));
+        } else {
+            world.set_alarm(POLL_MICROS, self.alarm);
         }
-        self.world.set_alarm(LOOK_MICROS, Alarm::Attack(self.attacker.turn));
     }
 
-    fn pay_merchant(&mut self) -> Result<(), Refusal> {
-        let merchants = self.merchants();
-        let both = self.sign_twice(MERCHANT, merchants)?;
-        let attacker = spare_host(&self.world, 0);
-        self.world.start_copy(attacker, merchants, &[]);
-        self.world.hand_in(attacker, both.conflict.clone());
-        for node in honest_nodes(&self.world) {
-            self.world.hand_in(node, both.payment.clone());
+    /// The honest nodes get the payment. The attacker's node has no peers, and mines the conflicting transaction.
+    fn pay_merchant(&mut self, world: &mut World, mining: &mut Mining, people: &People) -> Result<(), Refusal> {
+        let merchant = merchant_node(world, people);
+        let attacker = attacker_host(world);
+        let double_spend = DoubleSpend::sign(world, people, MERCHANT, merchant)?;
+
+        world.start_copy(attacker, merchant, &[]);
+        world.hand_in(attacker, double_spend.conflict.clone());
+        for node in honest_nodes(world) {
+            world.hand_in(node, double_spend.payment.clone());
         }
-        self.tell_payments(&both, MERCHANT, merchants, attacker);
-        let fork = running_node(&self.world, merchants)?.chain().tip();
-        let now = self.world.now();
-        if let Some(race) = self.attacker.attack.as_mut() {
-            race.paid_at = now;
-            race.shown.start_at(fork.height, fork.hash);
-            race.shown.paid(&both.payment, &both.conflict);
-            self.mining.add_attacker(&mut self.world, attacker, race.share_percent);
-        }
-        // A merchant who waits for no confirmation ships at once.
-        self.continue_race();
+        double_spend.report(world, merchant, attacker);
+
+        let fork = running_node(world, merchant)?.chain().tip();
+        self.paid_at = world.now();
+        self.shown.start_at(fork.height, fork.hash);
+        self.shown.paid(&double_spend.payment, &double_spend.conflict);
+
+        mining.add_attacker(world, attacker, self.share_percent);
         Ok(())
     }
 
-    fn look_at_chains(&mut self) {
-        let Some(&AttackState { fork_height: Some(fork), payment: Some(payment), ref blocks, .. }) = self.attack()
-        else {
-            return;
-        };
-        let (merchants, attacker) = (self.merchants(), spare_host(&self.world, 0));
-        let (Some(honest), Some(own)) = (self.world.node(merchants), self.world.node(attacker)) else {
-            return;
-        };
+    fn observe_chains(&mut self, world: &mut World, people: &People) {
+        let Some(chains) = self.read_chains(world, people) else { return };
+        let merchant = merchant_node(world, people);
+        let attacker = attacker_host(world);
 
-        // Her node stops after the verdict, so that must wait for her last block.
-        let is_active = |block: Option<&PrivateBlock>| block.is_some_and(|block| honest.chain().is_active(&block.hash));
-        let hers = self.her_blocks_above(fork);
-        let published = if is_active(blocks.first()) { is_active(hers.last()).then_some(true) } else { Some(false) };
+        world.follow([merchant, attacker]);
+        self.shown.see(chains);
+
+        // An honest block may come without the payment, from a node that was down when the attacker paid. She builds on
+        // that block.
+        if !self.shown.has_begun() {
+            copy_missing_blocks(world, merchant, attacker);
+            if let Some(node) = world.node(attacker) {
+                let tip = node.chain().tip();
+                self.shown.start_at(tip.height, tip.hash);
+            }
+        }
+    }
+
+    /// `None` before the payment, and while the merchant's or the attacker's node is down.
+    fn read_chains(&self, world: &World, people: &People) -> Option<Chains> {
+        let fork = self.shown.fork_height?;
+        let payment = self.shown.payment?;
+        let merchant = merchant_node(world, people);
+        let honest = world.node(merchant)?;
+        let attacker = world.node(attacker_host(world))?;
+
+        let blocks = attacker_blocks(world, people, fork);
+        let published = if is_active(honest, self.shown.blocks.first()) {
+            // Her node stops after the verdict, so that must wait for her last block.
+            is_active(honest, blocks.last()).then_some(true)
+        } else {
+            Some(false)
+        };
 
         let mut chains = Chains {
             honest: (honest.chain().tip().height, honest.chain().tip().work),
-            confirmations: self.confirmations(merchants, &payment, fork),
-            blocks: hers,
-            work: own.chain().tip().work,
+            confirmations: confirmations(world, merchant, &payment, fork),
+            blocks,
+            work: attacker.chain().tip().work,
             published,
             ..Chains::default()
         };
-        for node in honest_nodes(&self.world).into_iter().filter_map(|node| self.world.node(node)) {
+        for node in honest_nodes(world).into_iter().filter_map(|node| world.node(node)) {
             chains.add_honest_tip(node.chain().tip().height, node.chain().tip().work);
         }
+        Some(chains)
+    }
 
-        self.follow([merchants, attacker]);
-        let Some(race) = self.attacker.attack.as_mut() else {
+    /// The attacker's node connects to honest ones, which then switch to the chain with more work.
+    fn publish(&mut self, world: &mut World, mining: &mut Mining) {
+        self.set_paused(world, mining, true);
+
+        for node in attacker_peers(world) {
+            world.call_again((attacker_host(world), node));
+        }
+        self.published_at = Some(world.now());
+
+        world.set_alarm(PUBLISHING_PAUSE_MICROS, self.alarm);
+        world.set_alarm(PUBLISH_MICROS, self.alarm);
+    }
+
+    /// Ends the attack with a verdict, by what the merchant's node sees.
+    fn conclude(&mut self, world: &World, people: &People) {
+        let AttackState { fork_height: Some(fork), conflict: Some(conflict), honest_blocks, .. } = self.shown else {
             return;
         };
-        race.shown.see(chains);
-        if !race.shown.has_begun() {
-            self.move_start(merchants, attacker);
-        }
+
+        let merchant = merchant_node(world, people);
+        let replaced = (confirmations(world, merchant, &conflict, fork) > 0).then_some(honest_blocks);
+        let took_ms = world.now().micros_since(self.paid_at) / 1_000;
+
+        self.shown.conclude(&name_of(world, merchant), replaced, took_ms as f64 / 1_000.0, world.params());
+        self.is_over = true;
     }
 
-    /// After she has published, the chain of her node may contain blocks of others too.
-    fn her_blocks_above(&self, fork: Height) -> Vec<PrivateBlock> {
-        let host = spare_host(&self.world, 0);
-        let paid_lock =
-            |hash: &BlockHash| Some(self.world.body(host, hash)?.transactions.first()?.outputs.first()?.lock);
-
-        let mut hashes = self.blocks_above(host, fork);
-        hashes.retain(|hash| paid_lock(hash) == Some(self.people()[ATTACKER].lock));
-        self.private_blocks(host, hashes)
-    }
-
-    /// An honest block came without the payment, from a node that was down when it was made. The attacker builds on it.
-    fn move_start(&mut self, merchants: usize, attacker: usize) {
-        self.pass_on_blocks(merchants, attacker);
-        let tip = self.world.node(attacker).map(|node| node.chain().tip());
-        if let (Some(tip), Some(race)) = (tip, self.attacker.attack.as_mut()) {
-            race.shown.start_at(tip.height, tip.hash);
-        }
-    }
-
-    /// The attacker's node calls honest ones, which then switch to the chain with more work.
-    fn publish(&mut self) {
-        self.hold_miners(true);
-
-        let attacker = spare_host(&self.world, 0);
-        for node in attacker_peers(&self.world) {
-            self.world.call_again((attacker, node));
-        }
-        let now = self.world.now();
-        if let Some(race) = self.attacker.attack.as_mut() {
-            race.published_at = Some(now);
-        }
-        for micros in [PUBLISHING_PAUSE_MICROS, PUBLISH_MICROS] {
-            self.world.set_alarm(micros, Alarm::Attack(self.attacker.turn));
-        }
-    }
-
-    fn conclude(&mut self) {
-        let merchants = self.merchants();
-        let Some(&AttackState { fork_height: Some(fork), conflict: Some(conflict), honest_blocks, .. }) = self.attack()
-        else {
-            return;
-        };
-        let replaced = (self.confirmations(merchants, &conflict, fork) > 0).then_some(honest_blocks);
-        let (asked, now) = (self.name_of(merchants), self.world.now());
-        if let Some(race) = self.attacker.attack.as_mut() {
-            let took_ms = now.micros_since(race.paid_at) / 1_000;
-            race.shown.conclude(&asked, replaced, took_ms as f64 / 1_000.0, self.world.params());
-        }
-        self.end_attacking();
-    }
-
-    fn end_early(&mut self, why: &LocalizedMessage) {
-        let payment = self.payment_status();
-        if let Some(race) = self.attacker.attack.as_mut() {
-            race.shown.end_early(json!(why));
-            race.shown.tell_payment(payment);
-        }
-        self.end_attacking();
-    }
-
-    fn payment_status(&self) -> PaymentStatus {
-        let Some(&AttackState { fork_height: Some(fork), payment: Some(payment), conflict: Some(conflict), .. }) =
-            self.attack()
+    fn payment_status(&self, world: &World, people: &People) -> PaymentStatus {
+        let AttackState { fork_height: Some(fork), payment: Some(payment), conflict: Some(conflict), .. } = self.shown
         else {
             return PaymentStatus::NotSent;
         };
 
         // Her branch spreads from any node that has it.
-        if honest_nodes(&self.world).into_iter().any(|node| self.confirmations(node, &conflict, fork) > 0) {
+        if honest_nodes(world).into_iter().any(|node| confirmations(world, node, &conflict, fork) > 0) {
             return PaymentStatus::Replaced;
         }
 
-        let merchants = self.merchants();
-        match self.confirmations(merchants, &payment, fork) {
-            0 if self.world.node(merchants).is_some_and(|node| node.mempool().contains(&payment)) => {
-                PaymentStatus::InMempool
-            }
+        let merchant = merchant_node(world, people);
+        match confirmations(world, merchant, &payment, fork) {
+            0 if world.node(merchant).is_some_and(|node| node.mempool().contains(&payment)) => PaymentStatus::InMempool,
             0 => PaymentStatus::Unknown,
             confirmations => PaymentStatus::Confirmed(confirmations),
         }
     }
+}
+
+/// The host on which the attacker mines her branch.
+pub(super) fn attacker_host(world: &World) -> usize {
+    spare_host(world, 0)
+}
+
+/// The node that the merchant asks: his home node, or another one while that is down.
+fn merchant_node(world: &World, people: &People) -> usize {
+    let home = people.all()[MERCHANT].home;
+    let honest = honest_nodes(world);
+    if honest.contains(&home) { home } else { honest.first().copied().unwrap_or(home) }
+}
+
+/// The attacker's blocks above the fork. After she has published, her node's chain may contain blocks of others too.
+fn attacker_blocks(world: &World, people: &People, fork: Height) -> Vec<PrivateBlock> {
+    let host = attacker_host(world);
+
+    let mut hashes = blocks_above(world, host, fork);
+    hashes.retain(|hash| reward_lock(world, host, hash) == Some(people.all()[ATTACKER].lock));
+    private_blocks(world, host, hashes)
+}
+
+/// The lock that a block's coinbase pays.
+fn reward_lock(world: &World, host: usize, hash: &BlockHash) -> Option<LockHash> {
+    Some(world.body(host, hash)?.transactions.first()?.outputs.first()?.lock)
+}
+
+fn is_active(node: &Node, block: Option<&PrivateBlock>) -> bool {
+    block.is_some_and(|block| node.chain().is_active(&block.hash))
 }

@@ -15,10 +15,10 @@ use tally_testnet_core::attack::SelfishPool;
 use tally_testnet_core::attack::formula::revenue;
 use tally_wire::Message;
 
-use crate::play::actions::nobody_mines;
-use crate::play::attackers::{Kind, counted};
-use crate::play::hosts::{attacker_peers, honest_nodes, running_node, spare_host};
-use crate::play::{Done, Play, Refusal};
+use crate::play::attackers::chains::{block_count, copy_missing_blocks, missing_blocks, private_blocks};
+use crate::play::hosts::{attacker_peers, date_ms, honest_nodes, spare_host};
+use crate::play::mining::Mining;
+use crate::world::World;
 use crate::world::news::Alarm;
 
 /// After this time, all nodes have one of two equal blocks.
@@ -53,165 +53,159 @@ impl Pool {
         let all = self.shown.own_blocks + self.shown.others_blocks;
         (all > 0).then(|| f64::from(self.shown.own_blocks) / f64::from(all))
     }
+
+    /// Starts the pool's two nodes on the chain of the running node `origin`.
+    pub(super) fn start(world: &mut World, mining: &mut Mining, origin: usize, share_percent: u32) -> Pool {
+        let private = private_host(world);
+        let public = public_host(world);
+        let peers = attacker_peers(world);
+        world.start_copy(private, origin, &[]);
+        world.start_copy(public, origin, &peers);
+
+        mining.add_attacker(world, private, share_percent);
+        world.follow([private, public]);
+
+        let share = f64::from(share_percent) / 100.0;
+        let shown = SelfishPool {
+            miner: MINER.to_owned(),
+            share,
+            started_ms: date_ms(world.now().as_millis()),
+            share_by_theory: share_by_theory(share, 0.0),
+            ..SelfishPool::default()
+        };
+        Pool { shown, start: Height::new(world.height(origin)), ..Pool::default() }
+    }
+
+    pub(super) fn stop(&mut self) {
+        self.is_over = true;
+        self.is_tied = false;
+    }
+
+    /// One of the pool's nodes has a new tip: somebody has found a block. After a tie the pool sets `alarm`, which must
+    /// lead to [`Pool::measure_tie`].
+    pub(super) fn on_new_tip(&mut self, world: &mut World, host: usize, alarm: Alarm) {
+        let private = private_host(world);
+        let public = public_host(world);
+
+        let found_by_others = host == public;
+        if found_by_others {
+            // If the others' chain is better, the pool's node adopts it.
+            copy_missing_blocks(world, public, private);
+        }
+        if world.node(private).is_none() || world.node(public).is_none() {
+            return;
+        }
+
+        let lead = world.height(private).saturating_sub(world.height(public));
+        let withheld = missing_blocks(world, private, public);
+        let (published, kept) = withheld.split_at(self.blocks_to_publish(found_by_others, lead, withheld.len()));
+        for block in published {
+            publish_block(world, block);
+        }
+
+        self.count_blocks(world);
+        self.shown.blocks = private_blocks(world, private, kept.iter().map(|block| block.hash()).collect());
+
+        self.is_tied = found_by_others && lead == 0 && world.tip(public) != world.tip(private);
+        if self.is_tied {
+            world.set_alarm(SPREAD_MICROS, alarm);
+        }
+    }
+
+    /// The strategy: how many of its withheld blocks the pool publishes after a new block.
+    fn blocks_to_publish(&self, found_by_others: bool, lead: u32, withheld: usize) -> usize {
+        match (found_by_others, lead) {
+            // One more block decides a tie.
+            (false, _) if self.is_tied => withheld,
+            (false, _) => 0,
+            // The lead is lost: all or nothing.
+            (true, 0 | 1) => withheld,
+            // Far ahead, the pool publishes one block for each of theirs, and theirs will be lost.
+            (true, _) => withheld.saturating_sub(usize::try_from(lead).unwrap_or(usize::MAX)),
+        }
+    }
+
+    /// The highest block that the pool has published, with a host that has it. `None` after the pool has stopped.
+    pub(in crate::play) fn last_published(&self, world: &World) -> Option<(usize, BlockHash, Height)> {
+        if self.is_over {
+            return None;
+        }
+        let host = private_host(world);
+        let tip = world.node(host)?.chain().tip();
+
+        match self.shown.blocks.first() {
+            Some(withheld) => Some((host, withheld.prev, Height::new(withheld.height.get().checked_sub(1)?))),
+            None => Some((host, tip.hash, tip.height)),
+        }
+    }
+
+    /// Measures which share of the other miners works on the pool's block.
+    pub(super) fn measure_tie(&mut self, world: &World, mining: &Mining) {
+        let Some(own_tip) = world.tip(private_host(world)).filter(|_| self.is_tied) else { return };
+
+        let mut all = 0;
+        let mut chosen = 0;
+        for node in honest_nodes(world) {
+            let share = u64::from(mining.share(node));
+            all += share;
+            if world.tip(node) == Some(own_tip) {
+                chosen += share;
+            }
+        }
+
+        self.ties += 1;
+        self.chosen_percent += (100 * chosen).checked_div(all).unwrap_or(0);
+
+        let gamma = self.chosen_percent as f64 / f64::from(self.ties) / 100.0;
+        self.gamma = Some(gamma);
+        self.shown.share_by_theory = share_by_theory(self.shown.share, gamma);
+    }
+
+    /// Counts the blocks of the public chain since the start. An attacker's coinbase names nobody.
+    fn count_blocks(&mut self, world: &World) {
+        let Some(node) = world.node(public_host(world)) else { return };
+        let chain = node.chain();
+
+        // Only the blocks above the last common one are new.
+        while self.chain.last().is_some_and(|(hash, _)| !chain.is_active(hash)) {
+            self.chain.pop();
+        }
+
+        let first = self.start.get() + 1 + block_count(self.chain.len());
+        for height in first..=chain.tip().height.get() {
+            let Some(hash) = chain.block_at(Height::new(height)) else { return };
+            let block = chain.block(&hash).ok().flatten();
+            let names_nobody = block.is_some_and(|block| MinerName::of_coinbase(&block.transactions[0]).is_none());
+            self.chain.push((hash, names_nobody));
+        }
+
+        self.shown.own_blocks = block_count(self.chain.iter().filter(|(_, is_own)| *is_own).count());
+        self.shown.others_blocks = block_count(self.chain.len()) - self.shown.own_blocks;
+    }
+}
+
+/// The host on which the pool mines.
+fn private_host(world: &World) -> usize {
+    spare_host(world, 0)
+}
+
+/// The host that listens and publishes.
+fn public_host(world: &World) -> usize {
+    spare_host(world, 1)
+}
+
+/// Submits a block to the pool's public node. If the block is no better than what the others have, that node does not
+/// announce it, so the pool sends it to all peers.
+fn publish_block(world: &mut World, block: &Arc<Block>) {
+    let public = public_host(world);
+    world.submit_block(public, block.clone());
+
+    if world.tip(public) != Some(block.hash()) {
+        world.send_to_all(public, &[Message::Block(block.clone())]);
+    }
 }
 
 /// What a pool earns in the long run. From half of the hash rate on it gets everything.
 fn share_by_theory(share: f64, gamma: f64) -> f64 {
     if share < 0.5 { revenue(share, gamma) } else { 1.0 }
-}
-
-impl Play {
-    /// The host on which the pool mines.
-    fn pool_host(&self) -> usize {
-        spare_host(&self.world, 0)
-    }
-
-    /// The host that listens and publishes.
-    fn spy(&self) -> usize {
-        spare_host(&self.world, 1)
-    }
-
-    pub(in crate::play) fn start_selfish(&mut self, share_percent: u32) -> Result<Done, Refusal> {
-        self.check_attacker(share_percent)?;
-        let peers = attacker_peers(&self.world);
-        let first = *peers.first().ok_or_else(nobody_mines)?;
-        self.begin_attacking(Kind::Selfish);
-        let (pool_host, spy) = (self.pool_host(), self.spy());
-        self.world.start_copy(pool_host, first, &[]);
-        self.world.start_copy(spy, first, &peers);
-        let share = f64::from(share_percent) / 100.0;
-        let shown = SelfishPool {
-            miner: MINER.to_owned(),
-            share,
-            started_ms: self.date_ms(self.now_ms()),
-            share_by_theory: share_by_theory(share, 0.0),
-            ..SelfishPool::default()
-        };
-        let start = running_node(&self.world, first)?.chain().tip().height;
-        self.attacker.selfish = Some(Pool { shown, start, ..Pool::default() });
-        self.mining.add_attacker(&mut self.world, pool_host, share_percent);
-        self.follow([pool_host, spy]);
-        Ok(Done::Changed)
-    }
-
-    pub(in crate::play) fn stop_selfish(&mut self) -> Result<Done, Refusal> {
-        self.check_at_work(Kind::Selfish)?;
-        if let Some(pool) = &mut self.attacker.selfish {
-            (pool.is_over, pool.is_tied) = (true, false);
-        }
-        self.end_attacking();
-        Ok(Done::Changed)
-    }
-
-    /// One of the pool's nodes has a new tip: somebody has found a block.
-    pub(super) fn pool_sees_tip(&mut self, host: usize) {
-        let (pool_host, spy) = (self.pool_host(), self.spy());
-        let is_others = host == spy;
-        if is_others {
-            // If the others' chain is better, the pool's node adopts it.
-            self.pass_on_blocks(spy, pool_host);
-        }
-        let (Some(private), Some(public)) = (self.world.node(pool_host), self.world.node(spy)) else {
-            return;
-        };
-        let (private, public) = (private.chain().tip(), public.chain().tip());
-        let withheld = self.missing_blocks(pool_host, spy);
-        let was_tied = self.is_tied();
-        let lead = private.height.get().saturating_sub(public.height.get());
-        let published: Vec<Arc<Block>> = match (is_others, lead) {
-            // One more block decides a tie.
-            (false, _) if was_tied => withheld.clone(),
-            (false, _) => Vec::new(),
-            // The lead is lost: all or nothing.
-            (true, 0 | 1) => withheld.clone(),
-            // Far ahead, the pool publishes one block for each of theirs, and theirs will be lost.
-            (true, _) => {
-                let kept = usize::try_from(lead).unwrap_or(usize::MAX);
-                withheld[..withheld.len().saturating_sub(kept)].to_vec()
-            }
-        };
-        for block in &published {
-            self.publish_block(block);
-        }
-        let is_tied = is_others && lead == 0 && self.world.tip(spy) != self.world.tip(pool_host);
-        self.count_blocks();
-        let private = withheld[published.len()..].iter().map(|block| block.hash()).collect();
-        let private = self.private_blocks(pool_host, private);
-        if let Some(pool) = &mut self.attacker.selfish {
-            (pool.shown.blocks, pool.is_tied) = (private, is_tied);
-        }
-        if is_tied {
-            self.world.set_alarm(SPREAD_MICROS, Alarm::Attack(self.attacker.turn));
-        }
-    }
-
-    /// Gives a block to the node that is known to others. If it is no better than what they have, that node does not
-    /// announce it, so the pool sends it to all peers.
-    fn publish_block(&mut self, block: &Arc<Block>) {
-        let spy = self.spy();
-        self.world.submit_block(spy, block.clone());
-        if self.world.tip(spy) != Some(block.hash()) {
-            self.world.send_to_all(spy, &[Message::Block(block.clone())]);
-        }
-    }
-
-    /// The highest block that the pool has published, with a host that has it. The others know it too, but follow it
-    /// only if it is better than theirs.
-    pub fn published_by_pool(&self) -> Option<(usize, BlockHash, Height)> {
-        let pool = self.selfish().filter(|pool| !pool.is_over)?;
-        let tip = self.world.node(self.pool_host())?.chain().tip();
-        let (hash, height) = match pool.shown.blocks.first() {
-            Some(first) => (first.prev, Height::new(first.height.get().checked_sub(1)?)),
-            None => (tip.hash, tip.height),
-        };
-        Some((self.pool_host(), hash, height))
-    }
-
-    fn is_tied(&self) -> bool {
-        self.attacker.selfish.as_ref().is_some_and(|pool| pool.is_tied)
-    }
-
-    /// Which share of the others works on the pool's block?
-    pub(super) fn measure_tie(&mut self) {
-        let Some(own) = self.world.tip(self.pool_host()).filter(|_| self.is_tied()) else {
-            return;
-        };
-        let (mut all, mut chosen) = (0, 0);
-        for node in honest_nodes(&self.world) {
-            let share = u64::from(self.share(node));
-            all += share;
-            chosen += if self.world.tip(node) == Some(own) { share } else { 0 };
-        }
-        if let Some(pool) = &mut self.attacker.selfish {
-            pool.ties += 1;
-            pool.chosen_percent += (100 * chosen).checked_div(all).unwrap_or(0);
-            let gamma = pool.chosen_percent as f64 / f64::from(pool.ties) / 100.0;
-            pool.gamma = Some(gamma);
-            pool.shown.share_by_theory = share_by_theory(pool.shown.share, gamma);
-        }
-    }
-
-    /// Counts the blocks of the public chain since the start. An attacker's coinbase names nobody.
-    fn count_blocks(&mut self) {
-        let spy = self.spy();
-        let (Some(node), Some(pool)) = (self.world.node(spy), &mut self.attacker.selfish) else {
-            return;
-        };
-        let chain = node.chain();
-        // Only the blocks above the last common one are new.
-        while pool.chain.last().is_some_and(|(hash, _)| !chain.is_active(hash)) {
-            pool.chain.pop();
-        }
-        let first = pool.start.get() + 1 + counted(pool.chain.len());
-        for height in first..=chain.tip().height.get() {
-            let Some(hash) = chain.block_at(Height::new(height)) else {
-                return;
-            };
-            let block = chain.block(&hash).ok().flatten();
-            let names_nobody = block.is_some_and(|block| MinerName::of_coinbase(&block.transactions[0]).is_none());
-            pool.chain.push((hash, names_nobody));
-        }
-        let own = counted(pool.chain.iter().filter(|(_, is_own)| *is_own).count());
-        (pool.shown.own_blocks, pool.shown.others_blocks) = (own, counted(pool.chain.len()) - own);
-    }
 }
