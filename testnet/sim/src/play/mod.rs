@@ -3,6 +3,39 @@
 //! A world is a function of its [`Settings`] and of the user's timed [`Action`]s, which make a [`Story`]. It does not
 //! matter in which steps it runs, nor on which processor: the [log hash](Play::log_hash) is the same. So the text of a
 //! story is a link that shows everybody the same fork.
+//!
+//! # Reading this
+//!
+//! Two things move a [`Play`]. Time passes in `pass_time`, which runs the [`World`] to its next callback and hands that
+//! to the miners, the people or the attackers. The user acts in [`Play::act`], and `controls` shows the part for each
+//! action.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! These are the *parts* of a play and what they share. Each part owns its state and has no access to [`Play`]. Its
+//! methods take the world and the other parts that they need.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`settings`] | what a world is made of, with the limits of each setting |
+//! | [`actions`] | what the user can do, and the results |
+//! | `hosts` | which hosts are nodes of the network, and which belong to attackers |
+//! | `topology` | the links between the nodes, and which of them are cut |
+//! | [`people`] | keys, coins and payments |
+//! | `history` | the network's rules, and the chain that exists before somebody plays |
+//! | `mining` | hash rates, and which host finds the next block |
+//! | `attackers` | the 51 % attack, selfish mining and the eclipse attack |
+//! | [`story`] | settings and timed actions, and their text as a link |
+//! | `recorder` | records the user's actions, and replays those of a story |
+//! | `summary` | a world in a few numbers, and the branches of its chain |
+//!
+//! This adds methods to [`Play`]. They combine the parts with each other.
+//!
+//! | module | what |
+//! |---|---|
+//! | `controls` | which part carries out which action |
 
 pub mod actions;
 mod attackers;

@@ -6,6 +6,8 @@
 //! beginning.
 //!
 //! In front there may be a check value: `3f9a#v1&…`. Programs that do not know it read only what follows the last `#`.
+//!
+//! The actions have two encodings: `readable`, and `packed` for a story that is too long otherwise.
 
 mod packed;
 pub(super) mod readable;
