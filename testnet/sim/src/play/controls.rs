@@ -115,9 +115,7 @@ fn changed(result: Result<(), Refusal>) -> Result<Done, Refusal> {
 
 /// Fails unless the node runs and lacks the newest rules.
 fn check_old_rules(world: &World, node: usize) -> Result<(), Refusal> {
-    running_node(world, node)?;
-
-    let is_new = world.hosts()[node].params.deployments == world.params().deployments;
+    let is_new = running_node(world, node)?.chain().params().deployments == world.params().deployments;
     if is_new { Err(Refusal::about("refusal.new-rules", &node_name(node))) } else { Ok(()) }
 }
 
