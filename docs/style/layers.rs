@@ -30,6 +30,8 @@ const MODULES: &[Layered] = &[
     Layered { root: "node/daemon/src/store/open/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/open/moves/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/snapshot/mod.rs", first_above_parts: None },
+    Layered { root: "testnet/sim/src/play/mod.rs", first_above_parts: Some("controls") },
+    Layered { root: "testnet/sim/src/play/attackers/mod.rs", first_above_parts: None },
     Layered { root: "wallet/src/payments/mod.rs", first_above_parts: None },
     Layered { root: "wallet/src/program/mod.rs", first_above_parts: None },
 ];
@@ -56,8 +58,10 @@ fn origin_of<'a>(name: &'a str, code_of_root: &'a str) -> &'a str {
 fn check_layers(layered: Layered, files: &[SourceFile]) -> Vec<String> {
     let root = files.iter().find(|file| file.path == layered.root).expect("the root is among the files");
     let (folder, _) = root.path.rsplit_once('/').expect("the root is in a folder");
-    let own_path = folder.split_once("/src/").map_or("crate".to_owned(), |(_, module)| format!("crate::{module}"));
-    let own_path = own_path.replace('/', "::");
+    let own_path = match folder.split_once("/src/") {
+        Some((_, module)) => format!("crate::{}", module.replace('/', "::")),
+        None => "crate".to_owned(),
+    };
 
     let code = rust::code_only(&root.text);
     let declared = rust::declared_modules(&code);
@@ -118,5 +122,19 @@ fn every_kind_of_upward_import_is_found() {
             "a/src/m/low.rs:2: `low` imports `High`, which is above it",
             "a/src/m/low.rs:3: `low` imports `Whole`, which is above it",
         ]
+    );
+}
+
+#[test]
+fn upward_imports_are_found_in_nested_modules() {
+    let files = [
+        ("a/src/m/n/mod.rs", "//! | `low` | a |\n//! | `high` | b |\nmod low;\nmod high;"),
+        ("a/src/m/n/low.rs", "use crate::m::n::high;\nuse crate::m::high;"),
+    ];
+    let files = files.map(|(path, text)| SourceFile { path: path.to_owned(), text: text.to_owned() });
+
+    assert_eq!(
+        check_layers(Layered { root: "a/src/m/n/mod.rs", first_above_parts: None }, &files),
+        ["a/src/m/n/low.rs:1: `low` imports `high`, which is above it"]
     );
 }
