@@ -8,8 +8,8 @@
 //! 2. `languages/en.js`: add the sentence's text, and one for each new [`Refusal`].
 //! 3. `languages/de.js`: translate them.
 //! 4. `testnet/control-room/src/controls.rs`: carry it out on the `Testnet`. The compiler shows the place.
-//! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`, and carry it out on simulated nodes. Links
-//!    can contain it then. Without a row, the playground refuses it.
+//! 5. `testnet/sim/src/play/actions.rs`: add a row at the end of `FORMS`. Links can contain it then. Without a row,
+//!    the playground refuses it. `testnet/sim/src/play/controls.rs` carries it out on simulated nodes.
 //! 6. Give people a way to it: a button, as for each node in `testnet/ui/src/page/details/nodes.js`, or a subcommand in
 //!    `testnet/cli/src/commands/mod.rs`. Python has it already, as `net.control(…)`.
 //!
