@@ -22,8 +22,8 @@ use tally_stratum::{Difficulty, Notify};
 use crate::mining::BlockTemplate;
 use crate::node::Node;
 use crate::node::output::Warning;
-use crate::stratum::limits::{MAX_SHARES_PER_JOB, MAX_USER_CHARS, MAX_WORKER_CHARS};
-use crate::stratum::session::{Refusal, UserError};
+use crate::stratum::constants::{MAX_SHARES_PER_JOB, MAX_USER_CHARS, MAX_WORKER_CHARS};
+use crate::stratum::error::{Refusal, UserError};
 
 #[derive(Debug)]
 pub struct Work {

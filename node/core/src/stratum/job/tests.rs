@@ -2,8 +2,8 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 
+use crate::stratum::error::UserError;
 use crate::stratum::job::User;
-use crate::stratum::session::UserError;
 
 const OWN: LockHash = LockHash::from_bytes([9; 32]);
 

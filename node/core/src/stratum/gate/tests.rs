@@ -3,10 +3,10 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use tally_primitives::units::Timestamp;
 
+use crate::stratum::error::DisconnectReason;
 use crate::stratum::limits::{
     AVOID_MS, Gate, MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS, MAX_REMEMBERED_ADDRESSES, QUIET_MS, TurnedAway,
 };
-use crate::stratum::session::DisconnectReason;
 
 const NOW: Timestamp = Timestamp::from_seconds(1_000);
 
