@@ -14,7 +14,8 @@ use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::events::RemovalReason;
 
 use crate::chain::{Chain, ChainError, Position};
-use crate::mempool::accept::{Arrival, MempoolError};
+use crate::mempool::accept::Arrival;
+use crate::mempool::error::MempoolError;
 use crate::mempool::pool::Entry;
 use crate::mempool::{Mempool, PoolUpdate};
 
@@ -24,11 +25,6 @@ const MAX_RETURNED_BYTES: usize = 20_000_000;
 type Removed = Vec<(Txid, RemovalReason)>;
 
 impl Mempool {
-    /// Whether everything here is valid on the chain's tip. It need not be while a long reorganisation is under way.
-    pub fn is_in_step(&self, chain: &Chain) -> bool {
-        self.tip == chain.tip().hash
-    }
-
     /// Updates the pool to the chain's tip, unless a long reorganisation is under way.
     pub fn follow(&mut self, chain: &Chain, now: Timestamp) -> Result<PoolUpdate, ChainError> {
         if self.is_in_step(chain) || chain.is_underway_from(&self.tip) {

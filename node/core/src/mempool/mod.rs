@@ -14,9 +14,36 @@
 //! Transactions that spend each other's outputs form a *cluster*. Each cluster is kept in the order in which a miner
 //! earns most, split into *chunks* that are best mined together. The best chunks are mined first, and the worst are
 //! evicted first. [`queue`] cuts that order into the next blocks, and [`forecast`] advises a fee rate.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! These are the *parts* of the mempool. Each owns its state and has no access to [`Mempool`].
+//!
+//! | module | what |
+//! |---|---|
+//! | `error` | why a transaction is refused |
+//! | `cluster` | the best order in which to mine transactions that depend on each other |
+//! | [`pool`] | the transactions, their indexes, and the order of their chunks |
+//! | `removed` | the transactions that were replaced, evicted or refused lately |
+//! | `inflow` | the transactions that arrived during the last few blocks |
+//! | [`estimate`] | which fee rates were enough in past blocks |
+//!
+//! These add methods to [`Mempool`], which combine the parts.
+//!
+//! | module | what |
+//! |---|---|
+//! | `replace` | when a double spend replaces a transaction (replace-by-fee) |
+//! | [`accept`] | the checks of a new transaction, eviction and expiry |
+//! | [`package`] | a parent and a child that are judged together (child pays for parent) |
+//! | `follow` | what a new block or a reorganisation changes |
+//! | [`queue`] | the next blocks, and how many bytes each holds |
+//! | [`forecast`] | the fee rate that confirms a transaction in time |
 
 pub mod accept;
 pub(crate) mod cluster;
+mod error;
 pub mod estimate;
 mod follow;
 pub mod forecast;
@@ -24,6 +51,7 @@ mod inflow;
 pub mod package;
 pub mod pool;
 pub mod queue;
+mod removed;
 mod replace;
 
 use std::ops::Deref;
@@ -35,13 +63,13 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tally_rpc::events::RemovalReason;
 
-use crate::chain::TipChange;
+use crate::chain::{Chain, TipChange};
 use crate::mempool::estimate::{Estimator, SavedEstimates};
 use crate::mempool::inflow::Inflow;
 use crate::mempool::pool::Pool;
-use crate::mempool::replace::RemovedTransactions;
+use crate::mempool::removed::RemovedTransactions;
 
-pub use crate::mempool::accept::MempoolError;
+pub use crate::mempool::error::MempoolError;
 pub use crate::mempool::pool::{ChunkView, Entry, Relatives};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,6 +148,11 @@ impl Mempool {
 
     pub fn policy(&self) -> &RelayPolicy {
         &self.policy
+    }
+
+    /// Whether everything here is valid on the chain's tip. It need not be while a long reorganisation is under way.
+    pub fn is_in_step(&self, chain: &Chain) -> bool {
+        self.tip == chain.tip().hash
     }
 
     /// Transactions that were replaced, evicted or refused lately. Other miners may have them in their blocks.

@@ -14,7 +14,6 @@ use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 
 use crate::mempool::cluster::{self, Chunk, Cluster, Member, Set, compare_rates};
-use crate::mempool::queue::MAX_BLOCK_ROOM;
 
 #[derive(Debug, Clone)]
 pub struct Entry {
@@ -241,12 +240,6 @@ impl Pool {
 
     pub fn total_fees(&self) -> Amount {
         Amount::from_notches(self.fees)
-    }
-
-    /// A block's room, or more if the best chunk needs that, up to what the consensus rules allow.
-    pub(crate) fn room_for_best_chunk(&self, room: usize) -> usize {
-        let best_chunk = self.chunks.first().map_or(0, |chunk| chunk.size as usize);
-        room.max(best_chunk).min(MAX_BLOCK_ROOM)
     }
 
     /// An entry by its number, which is its [`Entry::sequence`].

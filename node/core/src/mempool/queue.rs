@@ -10,7 +10,7 @@ use std::iter;
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::units::FeeRate;
 
-use crate::mempool::pool::ChunkKey;
+use crate::mempool::pool::{ChunkKey, Pool};
 use crate::mempool::{Entry, Mempool};
 
 /// Bytes reserved for the header, the number of transactions, and a coinbase with about twenty outputs.
@@ -53,6 +53,14 @@ impl QueuedBlock<'_> {
             }
         }
         FeeRate::ZERO
+    }
+}
+
+impl Pool {
+    /// A block's room, or more if the best chunk needs that, up to what the consensus rules allow.
+    pub(crate) fn room_for_best_chunk(&self, room: usize) -> usize {
+        let best_chunk = self.chunks.first().map_or(0, |chunk| chunk.size as usize);
+        room.max(best_chunk).min(MAX_BLOCK_ROOM)
     }
 }
 

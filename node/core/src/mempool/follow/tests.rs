@@ -11,7 +11,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;
 
 use crate::chain::ids::BlockIds;
-use crate::mempool::accept::MempoolError;
+use crate::mempool::error::MempoolError;
 use crate::mempool::{Mempool, PoolUpdate, RelayPolicy};
 use crate::mining::BlockTemplate;
 use crate::testing::{BlockBuilder, TestChain, allocations, now, outputs_of, pay_on};

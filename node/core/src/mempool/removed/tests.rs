@@ -3,7 +3,7 @@ use std::sync::Arc;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use crate::mempool::replace::{MAX_BYTES, MAX_TRANSACTIONS, RemovedTransactions};
+use crate::mempool::removed::{MAX_BYTES, MAX_TRANSACTIONS, RemovedTransactions};
 use crate::testing;
 
 fn transaction(number: u32, outputs: usize) -> Arc<Transaction> {
