@@ -25,7 +25,7 @@ use tally_rpc::chain::{
 use tally_rpc::error::{MISC_ERROR, RpcError};
 use tally_rpc::transaction::TransactionInfo;
 
-use super::transactions::{Details, transaction_info};
+use super::transaction_info::{Details, transaction_info};
 use super::{Answer, json_of};
 use crate::driver::{ChainStatus, Core};
 use crate::machine::task::blocking;

@@ -14,8 +14,9 @@ use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::rules::{Known, Outcome, RuleReport, Step};
 
+use super::lookup::{Located, coin, find};
 use super::spenders::coins_of;
-use super::transactions::{Located, coin, decode_transaction, find};
+use super::transactions::decode_transaction;
 use super::{json_of, mining, refusals};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, undecodable};

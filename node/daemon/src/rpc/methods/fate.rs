@@ -14,10 +14,10 @@ use tally_rpc::error::RpcError;
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use super::json_of;
+use super::lookup::{Located, find};
 use super::spenders::{
     Lost, Search, Spender, coins_of, find_lost, not_found_within, read_some, removed, rival_of, stale_blocks,
 };
-use super::transactions::{Located, find};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, store_error};
 use crate::store::index::records::TransactionPlace;

@@ -1,5 +1,29 @@
 //! The methods, by area. A new one is a function in the file of its area, a line in [`call`], and its description in
 //! `tally_rpc::methods`.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! | module | what |
+//! |---|---|
+//! | `network` | peers, and the node itself |
+//! | `address` | the coins and the history of an address, for wallets |
+//! | `transaction_info` | a transaction as the answers show it |
+//! | `chain` | blocks, branches and the UTXO set |
+//! | `summaries` | what lists and drawings say about a block |
+//! | `lookup` | finds a transaction, and the coins that it spends |
+//! | `spenders` | which transaction has spent a coin, and which has lost a double spend |
+//! | `refusals` | why a transaction or a block is refused |
+//! | `transactions` | reading and sending transactions, and the mempool |
+//! | `package` | sending a child with its parents |
+//! | `fees` | the queue of the next blocks, and fee estimates |
+//! | `mining` | block templates, and the blocks that miners find |
+//! | `generate` | blocks on demand |
+//! | `check` | checks a transaction or a block rule by rule |
+//! | `fate` | what has become of a transaction and of its outputs |
+//! | `search` | the search of the method `search` and of the explorer |
+//! | `forks` | compares other branches with the active chain |
 
 pub(crate) mod address;
 pub(crate) mod chain;
@@ -7,7 +31,8 @@ mod check;
 pub(crate) mod fate;
 pub(crate) mod fees;
 pub(crate) mod forks;
-pub(super) mod generate;
+pub(crate) mod generate;
+mod lookup;
 pub(crate) mod mining;
 pub(crate) mod network;
 mod package;
@@ -15,6 +40,7 @@ mod refusals;
 pub(crate) mod search;
 pub(crate) mod spenders;
 pub(crate) mod summaries;
+mod transaction_info;
 pub(crate) mod transactions;
 
 use serde::Serialize;

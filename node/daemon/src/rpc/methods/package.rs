@@ -16,8 +16,9 @@ use tally_rpc::error::{RpcError, VERIFY_ERROR};
 use tally_rpc::rules::{Cause, Refusal};
 use tally_rpc::transaction::{PackageFees, PackageVerdict};
 
+use super::lookup::coin;
 use super::refusals::{self, WithCause};
-use super::transactions::{coin, decode_list, excessive_fee, max_fee_rate};
+use super::transactions::{decode_list, excessive_fee, max_fee_rate};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, mempool_error};
 

@@ -14,8 +14,8 @@ use tally_rpc::fate::Found;
 
 use super::fate::locate;
 use super::json_of;
+use super::lookup::find;
 use super::spenders::{Lost, find_lost, not_found_within, read_some, removed, stale_blocks};
-use super::transactions::find;
 use crate::rpc::{Context, Result, store_error};
 use crate::store::read::scan::IdScan;
 

@@ -19,7 +19,8 @@ use tally_rpc::transaction::LostTransaction;
 
 use super::chain::body;
 use super::json_of;
-use super::transactions::{Details, Located, find, place_of, spent_coins, transaction_info};
+use super::lookup::{Located, find, place_of, spent_coins};
+use super::transaction_info::{Details, transaction_info};
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
 use crate::store::index::records::TransactionPlace;

@@ -9,12 +9,10 @@ use serde_json::Value;
 use tally_node_core::chain::ids::HashedTransaction;
 use tally_node_core::mempool::{Accepted, ChunkView, Entry, Mempool, MempoolError, Relatives};
 use tally_node_core::node::witness_checks::{VerifiedWitnesses, WitnessCheck};
-use tally_primitives::address::Address;
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::params::Params;
-use tally_primitives::transaction::{Coin, OutPoint, Output, Transaction};
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, FeeRate, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{MISC_ERROR, RpcError, VERIFY_ERROR};
@@ -23,17 +21,16 @@ use tally_rpc::mempool::{
     EntryFees, MempoolChunk, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool,
 };
 use tally_rpc::rules::Refusal;
-use tally_rpc::transaction::{
-    AcceptVerdict, BaseFee, InputInfo, OutputInfo, SpendInfo, TransactionInfo, TransactionPlace,
-};
+use tally_rpc::transaction::{AcceptVerdict, BaseFee};
 
-use super::chain::{body, no_body, undo, verbosity};
+use super::chain::verbosity;
+use super::lookup::{find, place_of, spent_coins};
 use super::refusals::{self, WithCause};
+use super::transaction_info::{Details, transaction_info};
 use super::{arguments_of, json_of};
 use crate::driver::{Core, NodeHandle, Stopped};
 use crate::machine::task::blocking;
-use crate::rpc::{Context, Result, store_error, undecodable, unknown_block};
-use crate::store::index::records::fee;
+use crate::rpc::{Context, Result, undecodable};
 
 pub(super) fn decoderawtransaction(context: &Context, arguments: &Arguments) -> Result<Value> {
     let transaction = decode_transaction(&arguments.required::<String>("hexstring")?)?;
@@ -57,129 +54,6 @@ pub(super) async fn getrawtransaction(context: &Context, arguments: &Arguments) 
     let spent = if level == 2 { spent_coins(context, &located).await? } else { None };
     let details = Details { spent: spent.as_deref(), hex: true, place };
     json_of(&transaction_info(&located.transaction, &context.params, details))
-}
-
-pub(crate) struct Located {
-    pub(crate) transaction: Transaction,
-    /// Its block and its position there; `None` if it is in the mempool.
-    pub(crate) block: Option<(BlockHash, usize)>,
-}
-
-/// Finds a transaction in this block, or without a block in the mempool and the active chain.
-pub(crate) async fn find(context: &Context, txid: Txid, block: Option<BlockHash>) -> Result<Option<Located>> {
-    if let Some(hash) = block {
-        let place = context.read(move |store| store.indexed_place(&txid)).await?.map_err(store_error)?;
-        return in_block(context, txid, hash, place.map(|place| place.position)).await;
-    }
-
-    let waiting = context.node.call(move |core, _| {
-        let entry = core.node.mempool().get(&txid);
-        entry.map(|entry| Arc::clone(&entry.transaction))
-    });
-    if let Some(transaction) = waiting.await? {
-        let transaction = Transaction::clone(&transaction);
-        return Ok(Some(Located { transaction, block: None }));
-    }
-
-    let confirmed = context.read(move |store| {
-        let view = store.view();
-        let Some(place) = view.transaction(&txid)? else { return Ok(None) };
-        Ok(view.active(place.height)?.map(|hash| (hash, place.position)))
-    });
-    match confirmed.await?.map_err(store_error)? {
-        Some((hash, position)) => in_block(context, txid, hash, Some(position)).await,
-        None => Ok(None),
-    }
-}
-
-/// `indexed` is the transaction's position in its active block. A stale block may have it elsewhere.
-async fn in_block(context: &Context, txid: Txid, hash: BlockHash, indexed: Option<u32>) -> Result<Option<Located>> {
-    let Some(block) = body(context, hash).await? else {
-        let height = context.ask(move |chain| chain.height_of(&hash)).await?;
-        return Err(height.map_or_else(|| unknown_block(hash), |height| no_body(context, &hash, height)));
-    };
-
-    let mut positions = indexed.map(|position| position as usize).into_iter().chain(0..block.transactions.len());
-    Ok(positions.find_map(|position| {
-        let transaction = block.transactions.get(position).filter(|transaction| transaction.txid() == txid)?;
-        Some(Located { transaction: transaction.clone(), block: Some((hash, position)) })
-    }))
-}
-
-pub(super) async fn place_of(context: &Context, hash: BlockHash) -> Result<TransactionPlace> {
-    let place = context.ask(move |chain| {
-        let header = chain.header(&hash)?;
-        let confirmations = chain.confirmations(&hash);
-        Some(TransactionPlace {
-            in_active_chain: confirmations.is_some(),
-            blockhash: hash,
-            confirmations: confirmations.unwrap_or(0),
-            time: header.time,
-            blocktime: header.time,
-        })
-    });
-    place.await?.ok_or_else(|| unknown_block(hash))
-}
-
-/// The coins that a transaction spends, in the order of its inputs, if all are known.
-pub(crate) async fn spent_coins(context: &Context, located: &Located) -> Result<Option<Vec<Coin>>> {
-    if let Some((hash, position)) = located.block {
-        let undo = undo(context, hash).await?;
-        let spent = undo.zip(position.checked_sub(1)).and_then(|(undo, index)| undo.spent.get(index).cloned());
-        return Ok(spent);
-    }
-    let outpoints: Vec<_> = located.transaction.inputs.iter().map(|input| input.outpoint).collect();
-    let coins = context.node.call(move |core, _| outpoints.iter().map(|outpoint| coin(core, outpoint)).collect());
-    Ok(coins.await?)
-}
-
-pub(super) fn coin(core: &Core, outpoint: &OutPoint) -> Option<Coin> {
-    let (chain, mempool) = (core.node.chain(), core.node.mempool());
-    match mempool.output(outpoint) {
-        Some(output) => Some(Coin { output, height: chain.tip().height.next(), coinbase: false }),
-        None => chain.coin(outpoint).ok().flatten(),
-    }
-}
-
-#[derive(Default)]
-pub(super) struct Details<'a> {
-    pub(super) spent: Option<&'a [Coin]>,
-    pub(super) hex: bool,
-    pub(super) place: Option<TransactionPlace>,
-}
-
-pub(super) fn transaction_info(transaction: &Transaction, params: &Params, details: Details<'_>) -> TransactionInfo {
-    let address = |output: &Output| Address::new(params.address_prefix.clone(), output.lock);
-    let describe =
-        |n: u32, output: &Output| OutputInfo { value: output.value, n, lock: output.lock, address: address(output) };
-    let spent = details.spent.filter(|spent| spent.len() == transaction.inputs.len());
-    let vin = if transaction.is_coinbase() {
-        vec![InputInfo::Coinbase { coinbase: hex::encode(&transaction.memo) }]
-    } else {
-        let inputs = transaction.inputs.iter().enumerate();
-        let describe = inputs.map(|(index, input)| {
-            let coin = spent.and_then(|spent| spent.get(index));
-            InputInfo::Spend(Box::new(SpendInfo {
-                txid: input.outpoint.txid,
-                vout: input.outpoint.index,
-                witness: input.witness.clone(),
-                prevout: coin.map(|coin| describe(input.outpoint.index, &coin.output)),
-            }))
-        });
-        describe.collect()
-    };
-    TransactionInfo {
-        txid: transaction.txid(),
-        hash: transaction.wtxid(),
-        version: transaction.version,
-        size: transaction.encoded_size() as u64,
-        vin,
-        vout: (0u32..).zip(&transaction.outputs).map(|(n, output)| describe(n, output)).collect(),
-        memo: hex::encode(&transaction.memo),
-        fee: spent.filter(|_| !transaction.is_coinbase()).map(|spent| fee(transaction, spent)),
-        hex: details.hex.then(|| hex::encode(encode::encode(transaction))),
-        place: details.place,
-    }
 }
 
 pub(super) fn decode_transaction(text: &str) -> Result<Transaction> {

@@ -15,9 +15,9 @@ use tally_rpc::forks::{BranchPayment, Fate, Payment, Standing, Unlisted};
 use super::standing::standing_of;
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::body;
+use crate::rpc::methods::lookup::{Located, find};
 use crate::rpc::methods::spenders::rival_of;
 use crate::rpc::methods::summaries::{BlockId, summary};
-use crate::rpc::methods::transactions::{Located, find};
 use crate::rpc::{Context, Result, store_error};
 use crate::store::Store;
 
