@@ -42,6 +42,8 @@ pub fn exit(error: &Error) -> ! {
 
 /// What is wrong with a command line, as one line.
 pub fn problem(error: &Error) -> String {
+    // clap offers the message only as the first paragraph of the whole text. An error from `Command::error` or
+    // `Error::raw` has no context from which we could build it.
     let text = error.render().to_string();
     let paragraph: Vec<&str> = text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
 
@@ -64,8 +66,8 @@ fn with_everyday_commands(all: &Command, mut error: Error) -> Error {
         return error;
     }
 
-    let usage = error.get(ContextKind::Usage).map(ToString::to_string).unwrap_or_default();
-    let level = command_in(&usage).split(' ').fold(all, |level, word| level.find_subcommand(word).unwrap_or(level));
+    let command = failed_command(&error).unwrap_or_default();
+    let level = command.split(' ').fold(all, |level, word| level.find_subcommand(word).unwrap_or(level));
     let rows = help::everyday_commands(level);
     if !rows.is_empty() {
         error.insert(ContextKind::Custom, ContextValue::Strings(rows));
@@ -73,18 +75,51 @@ fn with_everyday_commands(all: &Command, mut error: Error) -> Error {
     error
 }
 
-/// A similar command or option if there is one, else the help of the command.
+/// A similar command, option or value if there is one, else the help of the command.
 fn tip(error: &Error) -> String {
-    let text = error.render().to_string();
-    let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
-    if let Some(tip) = tips.find(|tip| tip.contains("exist")) {
-        return tip.to_owned();
+    if let Some(tip) = similar_word(error).or_else(|| misplaced_word(error)) {
+        return tip;
     }
 
-    let Some(usage) = text.lines().find_map(|line| line.strip_prefix("Usage: ")) else {
-        return "add --help to see what the command accepts".to_owned();
+    match failed_command(error) {
+        Some(command) => format!("`{command} --help` shows what the command accepts"),
+        None => "add --help to see what the command accepts".to_owned(),
+    }
+}
+
+fn similar_word(error: &Error) -> Option<String> {
+    let kinds = [
+        (ContextKind::SuggestedSubcommand, "subcommand"),
+        (ContextKind::SuggestedArg, "argument"),
+        (ContextKind::SuggestedValue, "value"),
+    ];
+
+    kinds.into_iter().find_map(|(kind, noun)| match error.get(kind)? {
+        ContextValue::Strings(words) if words.len() > 1 => {
+            Some(format!("some similar {noun}s exist: '{}'", words.join("', '")))
+        }
+        word => Some(format!("a similar {noun} exists: '{word}'")),
+    })
+}
+
+/// The tip about an option that belongs after a subcommand, or about a subcommand after `--`.
+///
+/// clap has these only as sentences, in one list with its advice on how to pass a word as a value.
+fn misplaced_word(error: &Error) -> Option<String> {
+    let ContextValue::StyledStrs(tips) = error.get(ContextKind::Suggested)? else { return None };
+    tips.iter().map(ToString::to_string).find(|tip| tip.contains("exist"))
+}
+
+/// The command that the error's usage is about, such as `wallet send`.
+fn failed_command(error: &Error) -> Option<String> {
+    let text = match error.get(ContextKind::Usage) {
+        Some(usage) => usage.to_string(),
+        // An error from `Command::error` has no context, but its text includes the usage.
+        None => error.render().to_string(),
     };
-    format!("`{} --help` shows what the command accepts", command_in(usage))
+
+    let usage = text.lines().find_map(|line| line.strip_prefix("Usage: "))?;
+    Some(command_in(usage))
 }
 
 /// Reads a command line that begins with the program's name.
@@ -225,7 +260,7 @@ fn without_wrong_tips(mut error: Error) -> Error {
         }
     }
 
-    // A tip about the option of a subcommand reads "'send --yes' exists".
+    // clap has the option of a subcommand only in a sentence: "'send --yes' exists".
     if let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) {
         let option_in = |tip: &str| Some(tip.strip_suffix("' exists")?.rsplit(' ').next()?.to_owned());
         tips.retain(|tip| option_in(&tip.to_string()).is_none_or(|option| is_meant(&option)));

@@ -2,9 +2,10 @@ use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use clap::{Parser, Subcommand};
+use clap::error::ErrorKind;
+use clap::{Arg, Command, Parser, Subcommand};
 
-use super::{advice, problem, try_parse};
+use super::{advice, matches, problem, tip, try_parse};
 
 #[derive(Debug, Parser)]
 struct Sample {
@@ -80,6 +81,39 @@ fn wrong_usage_has_a_problem_and_advice() {
         assert_eq!(problem(&error), expected_problem);
         assert_eq!(advice(&error), expected_advice);
     }
+}
+
+#[test]
+fn tips_name_similar_and_misplaced_words() {
+    let colour = Arg::new("colour").long("colour").value_parser(["always", "never"]);
+    let send = Command::new("send").arg(Arg::new("memo").long("memo"));
+    let others = ["start", "status"].map(Command::new);
+    let command = Command::new("sample").arg(colour).subcommand(send).subcommands(others);
+
+    let cases: [(&[&str], &str); 7] = [
+        (&["sned"], "a similar subcommand exists: 'send'"),
+        (&["sta"], "some similar subcommands exist: 'status', 'start'"),
+        (&["--color"], "a similar argument exists: '--colour'"),
+        (&["--colour", "nevr"], "a similar value exists: 'never'"),
+        (&["--memo", "send"], "'send --memo' exists"),
+        (&["--", "send"], "subcommand 'send' exists; to use it, remove the '--' before it"),
+        (&["send", "--xyz"], "`sample send --help` shows what the command accepts"),
+    ];
+    for (arguments, expected) in cases {
+        let arguments: Vec<OsString> = ["sample"].iter().chain(arguments).map(OsString::from).collect();
+        assert_eq!(tip(&matches(&command, &arguments).unwrap_err()), expected);
+    }
+}
+
+#[test]
+fn errors_without_context_have_a_problem_and_advice() {
+    let with_usage = Command::new("sample").error(ErrorKind::ValueValidation, "it is too late");
+    assert_eq!(problem(&with_usage), "it is too late");
+    assert_eq!(advice(&with_usage), "`sample --help` shows what the command accepts");
+
+    let bare = clap::Error::raw(ErrorKind::ValueValidation, "it is too late");
+    assert_eq!(problem(&bare), "it is too late");
+    assert_eq!(advice(&bare), "add --help to see what the command accepts");
 }
 
 #[test]
