@@ -6,13 +6,13 @@ use serde_json::json;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tally_rpc::client::{Client, ClientError};
+use tally_rpc::error::RpcError;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::refusal::Refusal;
 
 use super::Testnet;
 use super::relay::Neighbours;
-use super::survey::CHAIN_AHEAD;
 use crate::files::Error;
 use crate::network::saved;
 use crate::nodes::{save_date, set_date_of_all};
@@ -134,7 +134,7 @@ impl Testnet {
     /// If the machine's clock was put back, the network's date first moves on to that of its newest block.
     fn mine_with_right_clock(&self, name: &str, client: &Client, blocks: u32) -> Result<Vec<BlockHash>, ClientError> {
         match self.mine_batch(name, client, blocks) {
-            Err(ClientError::Rpc(error)) if error.message.starts_with(CHAIN_AHEAD) => {
+            Err(ClientError::Rpc(error)) if is_chain_ahead(&error) => {
                 let tip = client.header(&client.best_block_hash()?)?;
                 let behind = u64::from(tip.time).saturating_sub(saved::date(self.supervisor().clock_ahead_seconds()));
                 self.advance_clock(u32::try_from(behind).unwrap_or_default());
@@ -169,3 +169,11 @@ impl Testnet {
         Ok(hashes)
     }
 }
+
+/// Whether a node refuses to mine because the block would be dated too far ahead of its clock.
+fn is_chain_ahead(error: &RpcError) -> bool {
+    error.data.as_ref().is_some_and(|cause| cause["rule"] == "HDR-06")
+}
+
+#[cfg(test)]
+mod tests;
