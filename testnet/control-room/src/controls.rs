@@ -179,9 +179,7 @@ impl Controls {
         }
 
         let log = self.attack.failure(&self.net.layout)?;
-        self.show_unreported_end(json!(
-            log.trim_start_matches("error: ").trim_end_matches('.').replace(" / hint: ", ". ")
-        ));
+        self.show_unreported_end(json!(as_sentences(&log)));
         Some(LocalizedMessage::new("notice.attack-failed", json!({ "log": log })))
     }
 
@@ -434,6 +432,12 @@ impl Controls {
     }
 }
 
+/// The end of a failed attack's log, without the labels of the error and the hint. The attack is another process, and
+/// only its log says why it failed.
+fn as_sentences(log: &str) -> String {
+    log.trim_start_matches("error: ").trim_end_matches('.').replace(" / hint: ", ". ")
+}
+
 /// Whether a control keeps blocks and payments that are on their way from arriving.
 fn ends_relay(action: &Action) -> bool {
     let breaks_link = matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Partition { .. });
@@ -459,6 +463,8 @@ fn pay_options(action: &Action) -> PayOptions<'_> {
 }
 
 /// The wallet's hint for a very high fee names an option that only the wallet has.
+///
+/// Only the hint identifies this error: the wallet program may be a released version, whose exit code for it is 1.
 fn reword_fee_hint(error: Error) -> Error {
     match error {
         Error::Refused { message, hint: Some(hint), code } if hint.contains("--max-fee") => {
@@ -517,3 +523,6 @@ fn check_payment(clients: &[(String, Client)], payment: &Transaction) -> Result<
     let (node, verdicts) = clients.iter().find_map(judge).ok_or_else(|| Error::bad("no node answers"))?;
     Ok(Answer::Checked(Verdict { node, reason: verdicts.into_iter().next().and_then(|verdict| verdict.reject_reason) }))
 }
+
+#[cfg(test)]
+mod tests;

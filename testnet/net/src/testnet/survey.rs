@@ -22,8 +22,9 @@ use crate::nodes::homes::{self, Traversal};
 use crate::nodes::peers::Connections;
 use crate::nodes::{Health, Watch, client};
 
-/// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06).
-pub(super) const CHAIN_AHEAD: &str = "the newest blocks are dated ahead of this machine's clock";
+/// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06). A node may be a
+/// released version, whose warnings are texts without a code.
+const CHAIN_AHEAD: &str = "the newest blocks are dated ahead of this machine's clock";
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Survey {
@@ -231,6 +232,7 @@ impl Survey {
 
         // Whole amounts read better without their decimals.
         let text = one_line(&verdict.block.reason).replace(".00000000", "");
+        // Released nodes write the rule's ID only at the beginning of the reason.
         let (rule, reason) = text.split_once(": ").unwrap_or(("?", &text));
         Some(RefusedBranch {
             hash,
@@ -281,3 +283,6 @@ fn status(node: &NodeState, health: Option<&Health>) -> NodeStatus {
         None => NodeStatus::Down,
     }
 }
+
+#[cfg(test)]
+mod tests;

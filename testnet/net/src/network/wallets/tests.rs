@@ -57,6 +57,22 @@ fn refusals_and_broken_answers_are_reported() {
 }
 
 #[test]
+fn a_missing_passphrase_gets_the_testnets_advice() {
+    let fixture = fixture();
+    let refusal = |message: &str| {
+        let program = fixture.program(&format!("echo 'error: {message}' >&2; exit 2"));
+        Wallet::of(&program, &fixture.layout, "bob").balance().expect_err("refused")
+    };
+
+    let locked = refusal("give --passphrase-file FILE, or set TALLY_PASSPHRASE");
+    assert_eq!(locked.to_string(), "the wallet of bob has a passphrase, so the testnet cannot use it");
+    assert!(locked.hint().is_some_and(|hint| hint.ends_with("passphrase --remove`")));
+    assert_eq!(locked.exit_code(), 2);
+
+    assert_eq!(refusal("this is not an address").to_string(), "this is not an address");
+}
+
+#[test]
 fn each_wallet_asks_another_node_first() {
     let Fixture { _dir, layout } = fixture();
     let endpoint = |port: u16, dir: &Path| RpcEndpoint {
