@@ -208,11 +208,9 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
         _ => {
             lines::say(&format!("error: {}", arguments::problem(error)));
 
-            let text = error.render().to_string();
-            let mut tips = text.lines().filter_map(|line| line.trim().strip_prefix("tip: "));
             let hint = hint_for_send_syntax(words).or_else(|| local::usage_hint(error, words));
-            match hint.as_deref().or(tips.find(|tip| tip.contains("similar"))) {
-                Some(hint) => lines::say(&format!("hint: {}", one_line(hint))),
+            match hint.or_else(|| arguments::similar_word(error)) {
+                Some(hint) => lines::say(&format!("hint: {}", one_line(&hint))),
                 None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
             }
         }
