@@ -114,7 +114,8 @@ pub fn declared_modules(code: &str) -> Vec<String> {
     code.lines()
         .filter_map(|line| {
             let line = line.trim();
-            let line = line.strip_prefix("pub(crate) ").or(line.strip_prefix("pub ")).unwrap_or(line);
+            let visibilities = ["pub ", "pub(crate) ", "pub(super) "];
+            let line = visibilities.iter().find_map(|visibility| line.strip_prefix(visibility)).unwrap_or(line);
             line.strip_prefix("mod ")?.strip_suffix(';').map(str::to_owned)
         })
         .filter(|name| name != "tests")

@@ -19,6 +19,9 @@ struct Layered<'a> {
 const MODULES: &[Layered] = &[
     Layered { root: "node/core/src/node/mod.rs", first_above_parts: Some("handlers") },
     Layered { root: "node/core/src/chain/mod.rs", first_above_parts: Some("repair") },
+    Layered { root: "node/core/src/mempool/mod.rs", first_above_parts: Some("replace") },
+    Layered { root: "node/core/src/stratum/mod.rs", first_above_parts: None },
+    Layered { root: "node/daemon/src/rpc/methods/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/mod.rs", first_above_parts: Some("read") },
     Layered { root: "node/daemon/src/store/directory/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/flat/mod.rs", first_above_parts: None },
@@ -128,7 +131,7 @@ fn every_kind_of_upward_import_is_found() {
 #[test]
 fn upward_imports_are_found_in_nested_modules() {
     let files = [
-        ("a/src/m/n/mod.rs", "//! | `low` | a |\n//! | `high` | b |\nmod low;\nmod high;"),
+        ("a/src/m/n/mod.rs", "//! | `low` | a |\n//! | `high` | b |\npub(super) mod low;\nmod high;"),
         ("a/src/m/n/low.rs", "use crate::m::n::high;\nuse crate::m::high;"),
     ];
     let files = files.map(|(path, text)| SourceFile { path: path.to_owned(), text: text.to_owned() });
