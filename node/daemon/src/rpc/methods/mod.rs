@@ -31,7 +31,7 @@ mod check;
 pub(crate) mod fate;
 pub(crate) mod fees;
 pub(crate) mod forks;
-pub(crate) mod generate;
+pub(super) mod generate;
 mod lookup;
 pub(crate) mod mining;
 pub(crate) mod network;

@@ -17,8 +17,7 @@ use super::chunks::{COINS, ChunkKind, ChunkReader, END, HEAD, HEADERS, MAX_PAYLO
 use super::{Head, Progress, Result, SNAPSHOT_VERSION, SnapshotError};
 use crate::store::directory::permissions::act_as_owner;
 use crate::store::directory::{INDEX_DIRECTORY, RULES_FILE};
-use crate::store::flat::Kind;
-use crate::store::flat::{Appended, RecordId};
+use crate::store::flat::{Appended, Kind, RecordId};
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records::{self, Meta, Rebuilding, SnapshotBase};
 use crate::store::open::closed_store::{delete_index, engine_of_index, flat_files, remove_if_there};

@@ -6,8 +6,7 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
-use crate::store::flat::Kind;
-use crate::store::flat::RecordId;
+use crate::store::flat::{Kind, RecordId};
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records;
 use crate::store::open::problem::Gap;

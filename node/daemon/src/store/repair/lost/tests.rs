@@ -6,8 +6,7 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use crate::store::Store;
-use crate::store::flat::RecordId;
-use crate::store::flat::{Kind, RECORD_HEADER_SIZE};
+use crate::store::flat::{Kind, RECORD_HEADER_SIZE, RecordId};
 use crate::store::index::records;
 use crate::store::repair::{check_bodies, drop_damaged, undo_made_again};
 use crate::store::tests::{DiskChain, busy_chain, flip, open};

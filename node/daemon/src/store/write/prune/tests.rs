@@ -8,8 +8,7 @@ use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::{FileId, KEPT_BLOCKS, Pruner};
-use crate::store::flat::Kind;
-use crate::store::flat::RecordId;
+use crate::store::flat::{Kind, RecordId};
 use crate::store::open::closed_store::is_pruned;
 use crate::store::open::problem::Gap;
 use crate::store::repair::{check_bodies, check_index};
