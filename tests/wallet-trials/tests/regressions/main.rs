@@ -3,14 +3,14 @@
 // Helpers of tests may panic as tests do.
 #![allow(clippy::unwrap_used)]
 
-mod agreed;
-mod blind;
+mod blind_spots;
 mod consent;
+mod fee_bumps;
+mod loss_reports;
+mod order_terms;
 mod orders;
 mod packages;
-mod point_1;
-mod point_10;
-mod point_6;
+mod reorgs_and_copies;
+mod restore;
 mod retry;
 mod support;
-mod twins;
