@@ -1,4 +1,4 @@
-//! Labels and freezes stay with a payment when it is replaced.
+//! A fee bump keeps labels and freezes, and can take its fee from the recipient of `max`.
 
 use serde_json::Value;
 use tally_trials::node::nobody;

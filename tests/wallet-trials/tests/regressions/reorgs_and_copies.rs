@@ -1,4 +1,4 @@
-//! A payment that is lost and comes back, or that its payer replaces, exists twice for the wallet.
+//! The wallet pays only once, also when a reorg removes a payment and brings it back, or when two copies pay at once.
 
 use serde_json::{Value, json};
 use tally_testing::skip;

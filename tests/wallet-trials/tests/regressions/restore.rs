@@ -1,4 +1,4 @@
-//! The words restore all money, or a warning was printed.
+//! The recovery phrase restores all money, or the wallet has printed a warning.
 
 use tally_trials::node::nobody;
 use tally_trials::world::{Owner, World};
