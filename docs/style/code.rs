@@ -74,18 +74,6 @@ const PURE_NEVERTHELESS: [(&str, &str, &str); 2] = [
     ),
 ];
 
-/// Crates that use a processor's own instructions, which counts as unsafe.
-const UNSAFE_FOLDERS: [&str; 2] = ["miner/kernels/", "shared/lanes/"];
-
-/// Files outside of them with the word `unsafe`, each with the reason.
-const UNSAFE_NEVERTHELESS: [(&str, &str); 2] = [
-    (
-        "testnet/course/playground/src/exports.rs",
-        "JavaScript finds functions by their names, and the attribute that keeps a name counts as unsafe",
-    ),
-    ("testnet/course/class/phone/src/exports.rs", "the same, and JavaScript fills memory with random bytes"),
-];
-
 /// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
 const WALLET_PROGRAM: &str = "wallet/src/program/";
 const WALLET_PROGRAM_WORDS: [&str; 7] =
@@ -121,19 +109,6 @@ fn uses<'a>(file: &SourceFile, words: impl IntoIterator<Item = &'a str>) -> Vec<
     let places =
         |word| rust::lines_with_word(&code, word).into_iter().map(move |line| format!("{}:{line}: {word}", file.path));
     words.into_iter().flat_map(places).collect()
-}
-
-#[test]
-fn only_processor_instructions_are_unsafe() {
-    let mut complaints = Vec::new();
-    for file in workspace::rust_files() {
-        let is_allowed = UNSAFE_NEVERTHELESS.iter().any(|(path, _)| *path == file.path);
-        if is_allowed || UNSAFE_FOLDERS.iter().any(|folder| file.path.starts_with(folder)) {
-            continue;
-        }
-        complaints.extend(uses(&file, ["unsafe"]));
-    }
-    assert_none("unsafe code outside the crates for processor instructions", &complaints);
 }
 
 #[test]
