@@ -1,21 +1,12 @@
 //! Words that belong to one place in the code, and are forbidden elsewhere.
 
+use std::path::Path;
+
 use tally_docs::workspace::{self, SourceFile};
 use tally_docs::{assert_none, rust};
 
-/// The code of the programs that people run.
-const PROGRAM_FOLDERS: [&str; 10] = [
-    "shared/process/src",
-    "node/daemon/src",
-    "wallet/src",
-    "miner/app/src",
-    "testnet/net/src",
-    "testnet/control-room/src",
-    "testnet/course/labs/src",
-    "testnet/course/class/src",
-    "testnet/cli/src",
-    "tally/src",
-];
+/// The code of the programs that people run turns this lint on.
+const PROGRAM_LINT: &str = "clippy::print_stdout";
 
 /// The module with what operating systems do differently, and the words that belong there.
 const SYSTEM_MODULE: &str = "shared/process/src/system";
@@ -103,6 +94,22 @@ const WALLET_DOORS: [(&str, &str); 5] = [
     ("wallet/src/sources/light/by_identity.rs", "the same over QUIC"),
 ];
 
+/// The files of all crates and modules that turn `lint` on at their top.
+fn files_under(lint: &str) -> Vec<SourceFile> {
+    let mut files = workspace::rust_files();
+
+    let mut folders = Vec::new();
+    for file in &files {
+        if file.text.lines().any(|line| line.starts_with("#![warn(") && line.contains(lint)) {
+            folders.push(Path::new(&file.path).with_file_name(""));
+        }
+    }
+    assert!(!folders.is_empty(), "no file has `#![warn({lint})]`");
+
+    files.retain(|file| folders.iter().any(|folder| Path::new(&file.path).starts_with(folder)));
+    files
+}
+
 /// Where the code of a file has one of these words.
 fn uses<'a>(file: &SourceFile, words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let code = rust::code_only(&file.text);
@@ -112,23 +119,11 @@ fn uses<'a>(file: &SourceFile, words: impl IntoIterator<Item = &'a str>) -> Vec<
 }
 
 #[test]
-fn no_program_ends_for_a_lost_line() {
-    let mut complaints = Vec::new();
-    for folder in PROGRAM_FOLDERS {
-        for file in workspace::files(folder, &["rs"]) {
-            complaints.extend(uses(&file, ["print!", "println!", "eprint!", "eprintln!"]));
-        }
-    }
-    assert_none("lines that end a program when nobody reads (use tally_process::lines)", &complaints);
-}
-
-#[test]
 fn one_module_knows_operating_systems() {
     let mut complaints = Vec::new();
-    for folder in PROGRAM_FOLDERS {
-        let files = workspace::files(folder, &["rs"]).into_iter();
+    for file in files_under(PROGRAM_LINT) {
         // Tests run on Linux.
-        for file in files.filter(|file| !file.path.starts_with(SYSTEM_MODULE) && !file.path.ends_with("tests.rs")) {
+        if !file.path.starts_with(SYSTEM_MODULE) && !file.path.ends_with("tests.rs") {
             complaints.extend(uses(&file, SYSTEM_WORDS));
         }
     }
@@ -138,10 +133,9 @@ fn one_module_knows_operating_systems() {
 #[test]
 fn programs_read_whole_files_with_a_limit() {
     let mut complaints = Vec::new();
-    for folder in PROGRAM_FOLDERS {
+    for file in files_under(PROGRAM_LINT) {
         // That module reads only what the kernel writes.
-        let is_checked = |file: &SourceFile| !file.path.starts_with(SYSTEM_MODULE) && !file.path.contains("tests");
-        for file in workspace::files(folder, &["rs"]).into_iter().filter(is_checked) {
+        if !file.path.starts_with(SYSTEM_MODULE) && !file.path.contains("tests") {
             complaints.extend(uses(&file, ["fs::read", "fs::read_to_string"]));
         }
     }

@@ -18,6 +18,8 @@
 //! | [`guesses`] | what an unknown command probably means, and whether it may run |
 //! | [`cli`] | the commands of `tally` itself: help, version, completions, manual pages |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 use std::ffi::OsString;
 use std::process::ExitCode;
 

@@ -28,6 +28,8 @@
 //! | [`contracts`] | atomic swaps and payment channels |
 //! | [`program`] | the command line; each command has a file in `program/commands` |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod contracts;
 pub mod events;
 pub mod files;

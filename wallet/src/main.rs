@@ -1,5 +1,7 @@
 //! The program `wallet`. Everything is in the library.
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 use std::env;
 use std::process::ExitCode;
 

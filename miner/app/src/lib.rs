@@ -18,6 +18,8 @@
 //! | [`session`] | the loop: get work, search, submit |
 //! | [`program`] | the command line, its commands, and the exit code |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod error;
 pub mod getblocktemplate;
 pub mod program;

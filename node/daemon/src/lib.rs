@@ -19,6 +19,8 @@
 //! | [`web`] | the explorer with its pages, `/metrics` and `/health` |
 //! | [`commands`] | the command line with its subcommands, and the configuration |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod commands;
 pub mod driver;
 pub mod machine;

@@ -43,6 +43,7 @@
 //! | [`log`] | an output that never makes a running program wait for its reader |
 
 #![warn(missing_docs)]
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
 
 pub mod arguments;
 pub mod disks;

@@ -9,4 +9,6 @@
 //! |---|---|
 //! | [`commands`] | the command line, with a file for each subcommand |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod commands;

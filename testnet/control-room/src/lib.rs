@@ -29,6 +29,8 @@
 //! | [`monitor`] | what the room does in each round of the testnet's loop |
 //! | [`remote`] | `testnet watch`: the page for nodes that run elsewhere |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod access;
 mod attack;
 mod bump;

@@ -18,6 +18,8 @@
 //! | [`testnet`] | a running network as one value, which starts, supervises, controls and stops it |
 //! | [`attack`] | the 51 % attack on real processes |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod attack;
 pub mod cleanup;
 pub mod files;

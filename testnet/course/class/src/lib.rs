@@ -18,6 +18,8 @@
 //! | [`link`] | the lecturer's connection to a relay |
 //! | [`student`] | `testnet join`: a computer takes part with a real node |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 pub mod bridge;
 mod join;
 pub mod link;

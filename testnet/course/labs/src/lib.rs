@@ -25,6 +25,8 @@
 //! | [`commands`] | `testnet lab` and `testnet timings`: arguments, tables, plots, and the labs with real nodes |
 //! | [`worksheet`] | `testnet worksheet` |
 
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
 #[cfg(not(target_arch = "wasm32"))]
 pub mod commands;
 pub mod lab;
