@@ -1,4 +1,12 @@
 //! Words that belong to one place in the code, and are forbidden elsewhere.
+//!
+//! Clippy refuses `println!` in programs, and clocks, files, sockets and threads in pure code (`clippy.toml`). The rules
+//! here search the source instead, for one of two reasons:
+//!
+//! - Clippy forbids single functions and types. It cannot forbid a whole crate, a module or a `cfg`, and it cannot
+//!   judge an argument or require that one type has only private fields.
+//! - Clippy has one list of functions and one of types, and pure code uses both. A further rule, such as the one about
+//!   `fs::read`, would need a `clippy.toml` in each crate that it covers, and in a pure crate a copy of both lists.
 
 use std::path::Path;
 
@@ -21,49 +29,11 @@ const SYSTEM_WORDS: [&str; 8] = [
     "rustix::termios",
 ];
 
-/// Folders whose result must depend on their arguments alone, and the words that would break that.
-const PURE_FOLDERS: [&str; 14] = [
-    "shared/meet/src",
-    "shared/lanes/src",
-    "shared/primitives/src",
-    "shared/consensus/src",
-    "shared/wire/src",
-    "shared/stratum/src",
-    "node/core/src",
-    "testnet/sim/src",
-    "testnet/ui/src",
-    "testnet/course/playground/src",
-    "testnet/core/src",
-    "testnet/course/labs/src/simulated",
-    "testnet/course/class/core/src",
-    "testnet/course/class/phone/src",
-];
-const IMPURE_WORDS: [&str; 14] = [
-    "HashMap",
-    "HashSet",
-    "Instant",
-    "SystemTime",
-    "RandomState",
-    "thread",
-    "tokio",
-    "std::env",
-    "std::fs",
-    "std::process",
-    "TcpListener",
-    "TcpStream",
-    "UdpSocket",
-    "getrandom",
-];
+/// Pure code turns this lint on.
+const PURE_LINT: &str = "clippy::disallowed_methods";
 
-/// Files that may have such a word, each with the reason.
-const PURE_NEVERTHELESS: [(&str, &str, &str); 2] = [
-    ("node/core/src/chain/ids.rs", "HashMap", "its hasher is the same in every run, unless a program sets a key"),
-    (
-        "testnet/course/class/phone/src/exports.rs",
-        "getrandom",
-        "the browser gives random bytes, and there is no other source in a module",
-    ),
-];
+/// The browser gives random bytes to `getrandom` here, because a WebAssembly module has no other source.
+const PHONE_EXPORTS: &str = "testnet/course/class/phone/src/exports.rs";
 
 /// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
 const WALLET_PROGRAM: &str = "wallet/src/program/";
@@ -155,16 +125,24 @@ fn one_module_names_bincode() {
 }
 
 #[test]
-fn pure_crates_touch_no_world() {
+fn pure_code_names_neither_tokio_nor_getrandom() {
     let mut complaints = Vec::new();
-    for folder in PURE_FOLDERS {
-        for file in workspace::files(folder, &["rs"]) {
-            let is_allowed =
-                |word| PURE_NEVERTHELESS.iter().any(|(path, known, _)| *path == file.path && *known == word);
-            complaints.extend(uses(&file, IMPURE_WORDS.into_iter().filter(|word| !is_allowed(*word))));
+    for file in files_under(PURE_LINT) {
+        complaints.extend(uses(&file, ["tokio"]));
+        if file.path != PHONE_EXPORTS {
+            complaints.extend(uses(&file, ["getrandom"]));
         }
     }
-    assert_none("words that make a pure crate depend on more than its arguments", &complaints);
+    assert_none("crates that make pure code depend on more than its arguments", &complaints);
+}
+
+#[test]
+fn the_consensus_rules_keep_no_state() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("shared/consensus/src", &["rs"]) {
+        complaints.extend(uses(&file, ["Mutex", "RwLock", "OnceLock", "Cell", "RefCell"]));
+    }
+    assert_none("state in the consensus rules, which get all facts as arguments", &complaints);
 }
 
 #[test]

@@ -57,6 +57,8 @@
 //! | [`stratum`] | miners that connect to the node |
 //! | `testing` | trivial blocks, keys and payments for tests (feature `testing`) |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod chain;
 pub mod input;
 pub mod mempool;

@@ -5,9 +5,9 @@
 //! (`hdr_01_refuses_…`, `hdr_01_accepts_…`). `tests/catalogue.rs` proves that these sets, and the rule catalogue of the
 //! book, are the same.
 //!
-//! **What it forbids.** State, input and output, a clock, randomness (see `clippy.toml`), floating point (the lint
-//! below). A rule that needs the time, the parent or the coins gets them as arguments. Its caller (the chain, the
-//! mempool, a test) looks them up.
+//! **What it forbids.** State (see `docs/style/code.rs`), input and output, a clock, randomness (see `clippy.toml`),
+//! floating point (the lint below). A rule that needs the time, the parent or the coins gets them as arguments. Its
+//! caller (the chain, the mempool, a test) looks them up.
 //!
 //! **Example.** A miner may claim the subsidy and the fees, but not one notch more:
 //!
@@ -43,6 +43,7 @@
 
 #![warn(missing_docs)]
 #![deny(clippy::float_arithmetic)]
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 pub mod block;
 pub mod deployment;

@@ -1,11 +1,6 @@
 //! The catalogue: the table of rules in `src/error.rs`, the functions, the tests' names and the book have the same
 //! rules, and state each of them in the same words.
 
-#![expect(
-    clippy::disallowed_methods,
-    reason = "this test compares files of the repository; the crate itself reads none"
-)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -23,6 +23,8 @@
 //! other work too: a node gained less than with eight. Keystreams and square roots do without AVX-512 because most
 //! processors lack it, and each instruction set is one more copy to read and test.
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 #[cfg(target_arch = "x86_64")]
 pub mod avx2;
 #[cfg(target_arch = "x86_64")]

@@ -31,6 +31,7 @@
 //! | [`finder`] | [`Finder`], the state machine around all this |
 
 #![warn(missing_docs)]
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 mod anchors;
 pub mod finder;

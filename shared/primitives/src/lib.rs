@@ -75,6 +75,7 @@
 //! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
 
 #![warn(missing_docs)]
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 pub mod address;
 pub mod batch;

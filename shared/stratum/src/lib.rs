@@ -34,6 +34,7 @@
 //! | [`call`] | [`Call`]: what servers say, most of all [`Notify`], a job |
 
 #![warn(missing_docs)]
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 pub mod call;
 pub mod difficulty;

@@ -20,6 +20,7 @@
 //! | [`server`] | serves a router, with limits on silent and slow clients |
 
 #![warn(missing_docs)]
+#![warn(clippy::disallowed_types, reason = "see the clippy.toml of this crate")]
 
 pub mod accepting;
 pub mod door;

@@ -26,6 +26,7 @@
 //! | `connection` | one end of a connection: handshake, encryption and messages together (feature `noise`) |
 
 #![warn(missing_docs)]
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 pub mod address;
 pub mod compact;

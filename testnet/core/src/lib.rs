@@ -21,6 +21,8 @@
 //! | [`controls`] | what somebody can do to a network, and how to add to that |
 //! | [`attack`] | when the attacker pays, publishes and gives up, how often she wins, and what it costs |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod answer;
 pub mod attack;
 pub mod coins;

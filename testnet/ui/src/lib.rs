@@ -19,6 +19,8 @@
 //! | [`scripts`] | prepares the scripts for a browser: one by one, or joined |
 //! | [`page`] | HTML, scripts and styles |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod model;
 pub mod page;
 pub mod scripts;

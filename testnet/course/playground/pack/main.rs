@@ -2,6 +2,8 @@
 //! compiled module. `testnet/playground` runs this program. [`scripts`] makes an import map. [`page`] is the whole
 //! file, and [`content`] is what one sees of it.
 
+#![expect(clippy::disallowed_methods, reason = "only the module is pure; this program reads and writes files")]
+
 mod content;
 mod page;
 mod scripts;

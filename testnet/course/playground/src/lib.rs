@@ -28,6 +28,8 @@
 //! assert!(playground.call(r#"{"hash": {}}"#).contains(r#""now_ms":60000"#));
 //! ```
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod controls;
 #[cfg(target_arch = "wasm32")]
 mod exports;

@@ -15,6 +15,8 @@
 //! | [`frames`] | what travels through a cable, and how a relay packs the frames of many phones |
 //! | [`class`] | [`Class`]: seats, cables, votes, and what the lecturer decides |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod class;
 pub mod frames;
 pub mod words;

@@ -19,6 +19,8 @@
 //! | [`questions`] | what the page can ask, as bytes |
 //! | `exports` | the functions that JavaScript calls; only in the module |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod diary;
 #[cfg(target_arch = "wasm32")]
 mod exports;

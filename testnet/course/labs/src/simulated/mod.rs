@@ -24,6 +24,8 @@
 //! | [`bitflip`] | which flipped bits a checksum detects |
 //! | [`utxo`], [`accounts`], [`ledgers`] | the same payments with coins and with accounts |
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod accounts;
 pub mod bitflip;
 pub mod cap;
