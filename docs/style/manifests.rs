@@ -64,7 +64,7 @@ fn crates_that_import_the_rules_are_incremental() {
 
 #[test]
 fn a_crate_with_its_own_clippy_file_keeps_the_common_limits() {
-    // Clippy reads the nearest file only, so a crate's own must repeat the root's.
+    // Clippy reads the nearest file only, so a crate's own must repeat the root's, except the lists for pure code.
     let common: toml::Table = workspace::read("clippy.toml").parse().expect("clippy.toml is TOML");
     let mut complaints = Vec::new();
     for manifest in Manifest::all() {
@@ -73,7 +73,7 @@ fn a_crate_with_its_own_clippy_file_keeps_the_common_limits() {
             continue;
         }
         let own: toml::Table = workspace::read(&path).parse().expect("a crate's clippy.toml is TOML");
-        for (key, value) in &common {
+        for (key, value) in common.iter().filter(|(key, _)| !key.starts_with("disallowed-")) {
             if own.get(key) != Some(value) {
                 complaints.push(format!("{path}: {key} is not {value}, as in the root"));
             }

@@ -35,6 +35,8 @@
 //! assert_eq!(report.log_hash, Scenario::random(7).run().log_hash);
 //! ```
 
+#![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
+
 pub mod events;
 pub mod globe;
 pub mod network;
