@@ -118,7 +118,7 @@ impl<L: Lab> Measurement<'_, L> {
         let figures = self.lab.figures(&rows, samples);
         let first = Plot { title, x, y, series: self.lab.series(&rows, samples) };
         let drawing = Drawing::Plots([first].into_iter().chain(self.lab.second_plot(self.effort.run(0))).collect());
-        LabReport { lab, seed, parameter, names: &[], quantity, rule, rows, figures, drawing }
+        LabReport { lab, seed, parameter, quantity, rule, rows, figures, drawing }
     }
 }
 
@@ -129,6 +129,8 @@ pub type Figures = Vec<(&'static str, f64)>;
 pub struct Row {
     /// The value of the varied parameter.
     pub at: f64,
+    /// The value of a parameter that is not a number. Tables and JSON show it instead of `at`.
+    pub name: Option<&'static str>,
     pub measured: f64,
     pub theory: f64,
     /// The 95 % interval of the measured figure.
@@ -140,12 +142,22 @@ pub struct Row {
 
 impl Row {
     pub fn new(at: f64, measured: &impl Uncertain, theory: f64, pass: bool) -> Row {
-        Row { at, measured: measured.value(), theory, interval: measured.printed(), pass, more: Vec::new() }
+        Row { at, name: None, measured: measured.value(), theory, interval: measured.printed(), pass, more: Vec::new() }
     }
 
     /// A figure that does not depend on chance.
     pub fn exact(at: f64, measured: f64, theory: f64, pass: bool) -> Row {
-        Row { at, measured, theory, interval: (measured, measured), pass, more: Vec::new() }
+        Row { at, name: None, measured, theory, interval: (measured, measured), pass, more: Vec::new() }
+    }
+
+    /// Like [`Row::new`], for a parameter that is not a number.
+    pub fn named(name: &'static str, measured: &impl Uncertain, theory: f64, pass: bool) -> Row {
+        Row { name: Some(name), ..Row::new(0.0, measured, theory, pass) }
+    }
+
+    /// Like [`Row::exact`], for a parameter that is not a number.
+    pub fn named_exact(name: &'static str, measured: f64, theory: f64, pass: bool) -> Row {
+        Row { name: Some(name), ..Row::exact(0.0, measured, theory, pass) }
     }
 
     pub fn with(self, figures: impl Into<Figures>) -> Row {
@@ -159,8 +171,6 @@ pub struct LabReport {
     pub lab: &'static str,
     pub seed: u64,
     pub parameter: &'static str,
-    /// The values of a parameter that is not a number. [`Row::at`] is then a place in this list.
-    pub names: &'static [&'static str],
     pub quantity: &'static str,
     pub rule: &'static str,
     /// A row for each point. The last is the headline.

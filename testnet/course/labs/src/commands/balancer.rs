@@ -48,22 +48,19 @@ pub struct BalancerArgs {
     pub output: OutputArgs,
 }
 
-const NAMES: [&str; 8] = [
-    "one node behind, round robin",
-    "one node behind, random",
-    "one node behind, sticky",
-    "one cut off, check for peers",
-    "two cut off, check for peers",
-    "one node dead, round robin",
-    "one node dead, health checks",
-    "blue-green upgrade",
-];
 const VERSION_HEADER: &str = "Settings-Version";
 const TITLE: &str = "Answers that go back in time, or get lost";
 
 const ROUND_ROBIN: &str = "lb_policy round_robin";
+const RANDOM: &str = "lb_policy random";
+const STICKY: &str = "lb_policy ip_hash";
 const CHECKED: &str = "lb_policy round_robin\nhealth_uri /health\nhealth_interval 250ms";
 const HAS_A_PEER: &str = r#"health_body `"peers":[1-9]`"#;
+
+/// The shares of bad answers that the formulas above give for three nodes.
+const NEVER: f64 = 0.0;
+const EVERY_THIRD: f64 = 1.0 / 3.0;
+const WITH_RANDOM_CHOICE: f64 = 2.0 / 9.0;
 
 pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     args.output.check()?;
@@ -75,16 +72,12 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     catch_ctrl_c()?;
     let dir = TemporaryDir::new("balancer", false)?;
     let rows = experiment(&program, dir.path(), args.requests as usize)?;
-    let bar = |(row, name): (&Row, &str)| {
-        let label = format!("{:.0} %", 100.0 * row.measured);
-        Bar { name: name.to_owned(), length: 2.0 * row.measured, label, colour: COLOURS[0] }
-    };
-    let bars: Vec<Bar> = rows.iter().zip(NAMES).map(bar).collect();
+
+    let bars: Vec<Bar> = rows.iter().map(bar).collect();
     let report = LabReport {
         lab: "balancer",
         seed: 0,
         parameter: "experiment",
-        names: &NAMES,
         quantity: "share of a visitor's answers that are lost, or older than the one before (three real nodes behind Caddy)",
         rule: "theory not refuted with 99.9 % (binomial), and exactly none where it says none",
         rows,
@@ -94,55 +87,80 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     args.output.finish(&report)
 }
 
+/// The scale ends at 50 %.
+fn bar(row: &Row) -> Bar {
+    Bar {
+        name: row.name.unwrap_or_default().to_owned(),
+        length: 2.0 * row.measured,
+        label: format!("{:.0} %", 100.0 * row.measured),
+        colour: COLOURS[0],
+    }
+}
+
+/// Starts nodes, each with a directory of its own in `dir`.
+struct Launcher<'a> {
+    program: &'a Program,
+    dir: &'a Path,
+}
+
+impl Launcher<'_> {
+    fn start(&self, name: &str, peer: Option<&RealNode>) -> Result<RealNode, Error> {
+        RealNode::start_sound(self.program, &self.dir.join(name), peer.map(|peer| peer.listen))
+    }
+}
+
 fn experiment(program: &Program, dir: &Path, requests: usize) -> Result<Vec<Row>, Error> {
-    let start = |name: &str, peer: Option<&RealNode>| {
-        RealNode::start_sound(program, &dir.join(name), peer.map(|peer| peer.listen))
-    };
+    let launcher = Launcher { program, dir };
+    let first = launcher.start("blue-1", None)?;
+    let second = launcher.start("blue-2", Some(&first))?;
     // The third node has no peers, so it misses the block. It does not know that, and reports that it is ready.
-    let first = start("blue-1", None)?;
-    let (second, third) = (start("blue-2", Some(&first))?, start("blue-3", None)?);
+    let third = launcher.start("blue-3", None)?;
     first.mine()?;
     second.catch_up_with(&first)?;
+
     let blue = [first.web, second.web, third.web];
     let mut proxy = Proxy::start(dir, &blue)?;
     let mut rows = Vec::new();
-    for (settings, theory) in [(ROUND_ROBIN, 1.0 / 3.0), ("lb_policy random", 2.0 / 9.0), ("lb_policy ip_hash", 0.0)] {
-        proxy.change(&blue, settings)?;
-        rows.push(proxy.visitor.ask(requests)?.row(rows.len(), theory));
-    }
+
+    proxy.change(&blue, ROUND_ROBIN)?;
+    rows.push(proxy.visitor.ask(requests)?.row("one node behind, round robin", EVERY_THIRD));
+
+    proxy.change(&blue, RANDOM)?;
+    rows.push(proxy.visitor.ask(requests)?.row("one node behind, random", WITH_RANDOM_CHOICE));
+
+    proxy.change(&blue, STICKY)?;
+    rows.push(proxy.visitor.ask(requests)?.row("one node behind, sticky", NEVER));
 
     let newest = u64::from(first.height()?.get());
     proxy.change(&blue, &format!("{CHECKED}\n{HAS_A_PEER}"))?;
     proxy.wait_until("does not notice a node without peers", |visitor| visitor.always_gets(newest))?;
-    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
+    rows.push(proxy.visitor.ask(requests)?.row("one cut off, check for peers", NEVER));
+
     // A fourth node joins the third one, and the proxy uses the third again.
-    let fourth = start("blue-4", Some(&third))?;
+    let fourth = launcher.start("blue-4", Some(&third))?;
     proxy.wait_until("does not use a node that has a peer again", |visitor| !visitor.always_gets(newest))?;
-    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 1.0 / 3.0));
+    rows.push(proxy.visitor.ask(requests)?.row("two cut off, check for peers", EVERY_THIRD));
 
     drop((third, fourth));
     proxy.change(&blue, ROUND_ROBIN)?;
-    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 1.0 / 3.0));
+    rows.push(proxy.visitor.ask(requests)?.row("one node dead, round robin", EVERY_THIRD));
+
     proxy.change(&blue, CHECKED)?;
     proxy.wait_until("does not notice a dead node", |visitor| visitor.always_gets(newest))?;
-    rows.push(proxy.visitor.ask(requests)?.row(rows.len(), 0.0));
+    rows.push(proxy.visitor.ask(requests)?.row("one node dead, health checks", NEVER));
 
-    let answers = upgrade(&mut proxy, [first, second], start, requests)?;
-    rows.push(answers.row(rows.len(), 0.0));
+    let answers = upgrade(&mut proxy, [first, second], &launcher, requests)?;
+    rows.push(answers.row("blue-green upgrade", NEVER));
+
     Ok(rows)
 }
 
 /// Blue-green: new nodes start beside the old ones and catch up. Then the proxy changes over, and the old ones stop
 /// when they have nothing more to answer. The visitor asks all the time, and makes `requests` more afterwards.
-fn upgrade(
-    proxy: &mut Proxy,
-    blue: [RealNode; 2],
-    start: impl Fn(&str, Option<&RealNode>) -> Result<RealNode, Error>,
-    requests: usize,
-) -> Result<Answers, Error> {
+fn upgrade(proxy: &mut Proxy, blue: [RealNode; 2], launcher: &Launcher, requests: usize) -> Result<Answers, Error> {
     let (visitor, so_far, last) = (proxy.visitor.clone(), AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
     let change_over = || {
-        let green = ["green-1", "green-2", "green-3"].into_iter().map(|name| start(name, Some(&blue[0])));
+        let green = ["green-1", "green-2", "green-3"].into_iter().map(|name| launcher.start(name, Some(&blue[0])));
         let green = green.collect::<Result<Vec<_>, Error>>()?;
         green.iter().try_for_each(|node| node.catch_up_with(&blue[0]))?;
         proxy.change(&green.iter().map(|node| node.web).collect::<Vec<_>>(), CHECKED)?;
@@ -172,11 +190,15 @@ struct Answers {
 }
 
 impl Answers {
-    fn row(&self, place: usize, theory: f64) -> Row {
+    fn row(&self, name: &'static str, theory: f64) -> Row {
         let bad = Share { hits: self.older + self.lost, trials: self.asked };
-        let counts = [("asked", self.asked), ("older", self.older), ("lost", self.lost)];
-        Row::new(place as f64, &bad, theory, bad.is_credible(theory))
-            .with(counts.map(|(name, count)| (name, count as f64)))
+
+        // A theory of 0 is credible only without any bad answer.
+        Row::named(name, &bad, theory, bad.is_credible(theory)).with([
+            ("asked", self.asked as f64),
+            ("older", self.older as f64),
+            ("lost", self.lost as f64),
+        ])
     }
 }
 

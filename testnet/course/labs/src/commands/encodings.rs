@@ -34,7 +34,6 @@ const TITLE: &str = "One payment in four formats. Marks: where one change gives 
 /// A payment in one format.
 struct Written {
     encoding: Encoding,
-    name: &'static str,
     bytes: Vec<u8>,
     /// The other encodings that the format allows.
     others: BTreeSet<Vec<u8>>,
@@ -45,22 +44,18 @@ struct Written {
 pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
     args.output.check()?;
     let payment = usual_payment(args.seed);
-    let all: Vec<Written> = on_all_cores("encodings", Encoding::ALL.len(), args.output.json, |place| {
-        let (encoding, name) = (Encoding::ALL[place], Encoding::NAMES[place]);
-        let (bytes, mut others) = (encoding.write(&payment), encoding.accepted_changes(&payment));
-        let accepted = others.len();
-        others.retain(|other| encoding.is_same_value(&bytes, other));
-        Written { encoding, name, bytes, others, accepted }
+    let all: Vec<Written> = on_all_cores("encodings", Encoding::ALL.len(), args.output.json, |index| {
+        Written::new(Encoding::ALL[index], &payment)
     });
+
     let random: usize = random_parts(&payment).iter().map(|(_, part)| part.len()).sum();
     let report = LabReport {
         lab: "encodings",
         seed: args.seed,
         parameter: "encoding",
-        names: &Encoding::NAMES,
         quantity: "encodings of one payment that the format allows, found by small changes of its bytes",
         rule: "Tallystick's format has one encoding, and each of the others has more",
-        rows: all.iter().enumerate().map(|(place, written)| row(place, written, &payment)).collect(),
+        rows: all.iter().map(|written| written.row(&payment)).collect(),
         figures: vec![("random_bytes", random as f64)],
         drawing: Drawing::Svg(draw(&all, &payment)),
     };
@@ -68,22 +63,41 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
     args.output.finish_with(&report, &examples)
 }
 
-fn row(place: usize, written: &Written, payment: &Transaction) -> Row {
-    let Written { encoding, bytes, others, accepted, .. } = written;
-    let is_ours = *encoding == Encoding::Tallystick;
-    let pass = others.is_empty() == is_ours && encoding.read(bytes).as_ref() == Some(payment);
-    let nanoseconds = |seconds: f64| (seconds * 1e9).round();
-    Row::exact(place as f64, 1.0 + others.len() as f64, if is_ours { 1.0 } else { f64::INFINITY }, pass).with([
-        ("library_accepts", 1.0 + *accepted as f64),
-        ("bytes", bytes.len() as f64),
-        ("compressed", compressed_size(bytes) as f64),
-        ("write_ns", nanoseconds(seconds_each(100, || encoding.write(black_box(payment))))),
-        ("read_ns", nanoseconds(seconds_each(100, || encoding.read(black_box(bytes))))),
-        ("skips_a_new_field", f64::from(encoding.read_new_field(payment) == NewField::Dropped)),
-    ])
+/// The time that some work takes, in whole nanoseconds.
+fn nanoseconds<T>(work: impl FnMut() -> T) -> f64 {
+    (seconds_each(100, work) * 1e9).round()
 }
 
 impl Written {
+    fn new(encoding: Encoding, payment: &Transaction) -> Written {
+        let bytes = encoding.write(payment);
+
+        let mut others = encoding.accepted_changes(payment);
+        let accepted = others.len();
+        others.retain(|other| encoding.is_same_value(&bytes, other));
+
+        Written { encoding, bytes, others, accepted }
+    }
+
+    fn row(&self, payment: &Transaction) -> Row {
+        let Written { encoding, bytes, others, accepted } = self;
+        let is_ours = *encoding == Encoding::Tallystick;
+        let theory = if is_ours { 1.0 } else { f64::INFINITY };
+
+        let has_one_encoding = others.is_empty();
+        let count_fits = if is_ours { has_one_encoding } else { !has_one_encoding };
+        let reads_back = encoding.read(bytes).as_ref() == Some(payment);
+
+        Row::named_exact(encoding.name(), 1.0 + others.len() as f64, theory, count_fits && reads_back).with([
+            ("library_accepts", 1.0 + *accepted as f64),
+            ("bytes", bytes.len() as f64),
+            ("compressed", compressed_size(bytes) as f64),
+            ("write_ns", nanoseconds(|| encoding.write(black_box(payment)))),
+            ("read_ns", nanoseconds(|| encoding.read(black_box(bytes)))),
+            ("skips_a_new_field", f64::from(encoding.read_new_field(payment) == NewField::Dropped)),
+        ])
+    }
+
     /// The first byte at which another encoding differs.
     fn difference(&self, other: &[u8]) -> usize {
         self.bytes.iter().zip(other).take_while(|(own, other)| own == other).count()
@@ -97,7 +111,7 @@ impl Written {
         let [old, new] = [&self.bytes, other].map(|bytes| hex::encode(&sha256d(bytes)[..4]));
         Some(format!(
             "{}: add {added} after {at} bytes, and the same payment has the hash {new}… instead of {old}…",
-            self.name
+            self.encoding.name()
         ))
     }
 
@@ -128,7 +142,7 @@ fn draw(all: &[Written], payment: &Transaction) -> String {
             &mut svg,
             (left, top - 8.0),
             "start",
-            &format!("{}: {} bytes, {found}", written.name, written.bytes.len()),
+            &format!("{}: {} bytes, {found}", written.encoding.name(), written.bytes.len()),
         );
         plot::rectangle(&mut svg, (left, top), (width(written.bytes.len()), 30.0), GREY);
         for (number, range) in

@@ -12,7 +12,7 @@ use tally_net::terminal::{pass_or_fail, print_json, print_line, progress_bar};
 use tally_process::table::Table;
 
 use super::plot;
-use crate::lab::{Drawing, Effort, Lab, LabReport, Measurement, Row, whole};
+use crate::lab::{Drawing, Effort, Lab, LabReport, Measurement, Row};
 
 /// A lab keeps the results of all worlds until the end, each with up to a few hundred bytes.
 const MAX_WORLDS_OF_ALL_POINTS: usize = 1_000_000;
@@ -147,7 +147,7 @@ fn to_json(report: &LabReport) -> Value {
     };
     let row = |row: &Row| {
         let mut object = result(row);
-        object[report.parameter] = name_of(report, row).map_or(json!(row.at), Value::from);
+        object[report.parameter] = row.name.map_or(json!(row.at), Value::from);
         object.as_object_mut().into_iter().for_each(|object| object.extend(row.more.iter().map(named)));
         object
     };
@@ -159,13 +159,9 @@ fn to_json(report: &LabReport) -> Value {
     object
 }
 
-fn name_of(report: &LabReport, row: &Row) -> Option<&'static str> {
-    report.names.get(whole(row.at)).copied()
-}
-
 /// The first cell of a row.
-fn point_of(report: &LabReport, row: &Row) -> String {
-    name_of(report, row).map_or_else(|| number(row.at), str::to_owned)
+fn point_of(row: &Row) -> String {
+    row.name.map_or_else(|| number(row.at), str::to_owned)
 }
 
 fn print_report(report: &LabReport, notes: &[String]) -> Result<(), Error> {
@@ -174,13 +170,8 @@ fn print_report(report: &LabReport, notes: &[String]) -> Result<(), Error> {
     let mut table: Vec<Vec<String>> = vec![heading.map(str::to_owned).to_vec()];
     for row in &report.rows {
         let interval = format!("{} … {}", number(row.interval.0), number(row.interval.1));
-        let cells = [
-            point_of(report, row),
-            number(row.measured),
-            interval,
-            number(row.theory),
-            pass_or_fail(row.pass).to_owned(),
-        ];
+        let cells =
+            [point_of(row), number(row.measured), interval, number(row.theory), pass_or_fail(row.pass).to_owned()];
         table.push(cells.to_vec());
     }
     Table::new(&table).align_right(|_| true).lines().iter().try_for_each(|line| print_line(line))?;
@@ -201,7 +192,7 @@ fn print_further_figures(report: &LabReport) -> Result<(), Error> {
     let mut table: Vec<Vec<String>> = vec![std::iter::once(report.parameter.to_owned()).chain(names).collect()];
     for row in &report.rows {
         let figures = row.more.iter().map(|(_, value)| number(*value));
-        table.push(std::iter::once(point_of(report, row)).chain(figures).collect());
+        table.push(std::iter::once(point_of(row)).chain(figures).collect());
     }
     if first.more.len() > MAX_FIGURES_BESIDE {
         table = transposed(&table);

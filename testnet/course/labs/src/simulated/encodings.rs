@@ -47,7 +47,15 @@ pub enum NewField {
 
 impl Encoding {
     pub const ALL: [Encoding; 4] = [Encoding::Protobuf, Encoding::Cbor, Encoding::Json, Encoding::Tallystick];
-    pub const NAMES: [&str; 4] = ["Protobuf", "CBOR", "JSON", "Tallystick"];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Encoding::Protobuf => "Protobuf",
+            Encoding::Cbor => "CBOR",
+            Encoding::Json => "JSON",
+            Encoding::Tallystick => "Tallystick",
+        }
+    }
 
     /// The bytes of a payment that spends coins of single keys.
     pub fn write(self, payment: &Transaction) -> Vec<u8> {

@@ -115,6 +115,7 @@ impl Lab for Spv {
         let is_exact = fewest == most && most == theory as usize && (proof_bytes - proof_bytes_theory).abs() < 1e-9;
         Row {
             at: f64::from(*transactions),
+            name: None,
             measured: most as f64,
             theory: f64::from(theory),
             interval: (fewest as f64, most as f64),

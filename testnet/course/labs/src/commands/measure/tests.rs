@@ -4,6 +4,7 @@ use crate::lab::{Drawing, LabReport, Row};
 fn report(passes: &[bool]) -> LabReport {
     let row = |pass: &bool| Row {
         at: 3.0,
+        name: None,
         measured: 1.5,
         theory: 1.25,
         interval: (1.0, 2.0),
@@ -14,7 +15,6 @@ fn report(passes: &[bool]) -> LabReport {
         lab: "made up",
         seed: 9,
         parameter: "nodes",
-        names: &[],
         quantity: "nothing",
         rule: "none",
         rows: passes.iter().map(row).collect(),
@@ -31,6 +31,16 @@ fn json_contains_the_main_result_and_every_row() {
         r#"{{"depth":2.0,"interval":[1.0,2.0],"lab":"made up","measured":1.5,"parameter":"nodes","pass":true,"rows":[{row},{row}],"seed":9,"theory":1.25}}"#
     );
     assert_eq!(json, expected);
+}
+
+#[test]
+fn json_shows_the_name_of_a_named_row() {
+    let rows = vec![Row::named_exact("many", 1.0, 1.0, true), Row::named_exact("few", 1.0, 1.0, true)];
+
+    let json = to_json(&LabReport { rows, ..report(&[]) });
+
+    assert_eq!(json["rows"][0]["nodes"], "many");
+    assert_eq!(json["rows"][1]["nodes"], "few");
 }
 
 #[test]
