@@ -3,7 +3,8 @@
 use serde::Serialize;
 use tally_node_core::input::Random;
 
-pub use crate::statistics::{Estimate, RULE, Share, Uncertain, all_allow};
+pub(crate) use crate::statistics::mean_of;
+pub use crate::statistics::{Comparison, Estimate, RULE, Share, Uncertain, all_allow};
 pub use tally_testnet_core::words::whole;
 
 /// A question, and how to answer it.

@@ -29,13 +29,34 @@ pub trait Uncertain {
     fn allows(&self, theory: f64) -> bool {
         self.allows_with(theory, DECIDING_CONFIDENCE)
     }
+
+    /// Puts the figure beside its theory, for [`all_allow`].
+    fn against(self, theory: f64) -> Comparison<Self>
+    where
+        Self: Sized,
+    {
+        Comparison { theory, measured: self }
+    }
+}
+
+/// A measured figure, and the value that its theory predicts.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Comparison<Figure: ?Sized> {
+    pub theory: f64,
+    /// The last field, so that figures of different types fit in one list as `&Comparison<dyn Uncertain>`.
+    pub measured: Figure,
 }
 
 /// Whether every figure of a row agrees with its theory. Together the figures fail by chance as seldom as a single one,
 /// so each gets a wider interval (Bonferroni's correction).
-pub fn all_allow(figures: &[(&dyn Uncertain, f64)]) -> bool {
+pub fn all_allow(figures: &[&Comparison<dyn Uncertain>]) -> bool {
     let confidence = 1.0 - (1.0 - DECIDING_CONFIDENCE) / figures.len() as f64;
-    figures.iter().all(|(figure, theory)| figure.allows_with(*theory, confidence))
+    figures.iter().all(|figure| figure.measured.allows_with(figure.theory, confidence))
+}
+
+/// The mean of one figure of each sample, if no interval is needed.
+pub(crate) fn mean_of<S>(samples: &[S], figure: impl Fn(&S) -> f64) -> f64 {
+    Estimate::over(samples, figure).mean
 }
 
 /// A mean of independent samples.

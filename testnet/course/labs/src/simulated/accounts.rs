@@ -20,7 +20,7 @@
 
 use tally_node_core::input::Random;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow, mean_of};
 use crate::simulated::ledgers::{Accounts, COIN_VALUE, Coins, Dependencies, Payment, keys, payments};
 
 /// People, their coins, and blocks with payments before a replay.
@@ -53,13 +53,21 @@ pub struct Sample {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Replayed {
-    /// All ledgers agreed after every block, and the replays took what the formula says.
-    is_sound: bool,
-    /// Replays that succeeded with coins, with nonces, and without.
-    count: [u32; 3],
+    /// All ledgers accepted every payment and agreed after every block. Replays change no balance with nonces.
+    balances_agree: bool,
+    /// Replays that succeeded on each ledger.
+    with_coins: u32,
+    with_nonces: u32,
+    without_nonces: u32,
     /// Value lost without nonces, in notches, and what the formula says.
     lost: u64,
     lost_theory: u64,
+}
+
+impl Replayed {
+    fn matches_theory(&self) -> bool {
+        self.with_coins == 0 && self.with_nonces == 0 && self.lost == self.lost_theory
+    }
 }
 
 /// The expected share of payments that wait. For drawing the number of payments need not be whole.
@@ -99,25 +107,29 @@ impl Lab for AccountsLab {
             sample.critical_path += f64::from(found.critical_path) / self.blocks as f64;
             sample.at_once += usize::from(found.waiting == 0);
         }
-        // If the chain refuses something valid, the sample is not sound and its row does not pass.
+        // If the chain refuses something valid, the balances do not agree and the row does not pass.
         sample.replayed = self.replay(&mut random).unwrap_or_default();
         sample
     }
 
     fn row(&self, payments: &usize, samples: &[Sample]) -> Row {
-        let waiting = Estimate::over(samples, |sample| sample.waiting);
-        let hits = samples.iter().map(|sample| sample.at_once).sum();
-        let at_once = Share { hits, trials: samples.len() * self.blocks };
         let theory = waiting_share(self.people, *payments as f64);
         // The payments wait nearly independently of each other.
-        let waiting = waiting.with_variance(theory * (1.0 - theory) / (self.blocks * payments) as f64);
-        let at_once_theory = all_at_once(self.people, *payments);
-        let is_sound = samples.iter().all(|sample| sample.replayed.is_sound);
-        let pass = is_sound && all_allow(&[(&waiting, theory), (&at_once, at_once_theory)]);
-        Row::new(*payments as f64, &waiting, theory, pass).with([
-            ("all_at_once", at_once.value()),
-            ("all_at_once_theory", at_once_theory),
-            ("critical_path", Estimate::over(samples, |sample| sample.critical_path).mean),
+        let variance = theory * (1.0 - theory) / (self.blocks * payments) as f64;
+        let waiting = Estimate::over(samples, |sample| sample.waiting).with_variance(variance).against(theory);
+
+        let at_once = Share::total(samples, |sample| Share { hits: sample.at_once, trials: self.blocks });
+        let at_once = at_once.against(all_at_once(self.people, *payments));
+
+        let shares_fit = all_allow(&[&waiting, &at_once]);
+        let balances_agree = samples.iter().all(|sample| sample.replayed.balances_agree);
+        let replays_match_theory = samples.iter().all(|sample| sample.replayed.matches_theory());
+        let pass = shares_fit && balances_agree && replays_match_theory;
+
+        Row::new(*payments as f64, &waiting.measured, waiting.theory, pass).with([
+            ("all_at_once", at_once.measured.value()),
+            ("all_at_once_theory", at_once.theory),
+            ("critical_path", mean_of(samples, |sample| sample.critical_path)),
         ])
     }
 
@@ -133,9 +145,9 @@ impl Lab for AccountsLab {
         vec![
             ("accounts", self.people as f64),
             ("replays_tried", f64::from(self.replays) * samples.len() as f64),
-            ("replayed_coins", sum(&|replayed| replayed.count[0].into())),
-            ("replayed_with_nonce", sum(&|replayed| replayed.count[1].into())),
-            ("replayed_without_nonce", sum(&|replayed| replayed.count[2].into())),
+            ("replayed_coins", sum(&|replayed| replayed.with_coins.into())),
+            ("replayed_with_nonce", sum(&|replayed| replayed.with_nonces.into())),
+            ("replayed_without_nonce", sum(&|replayed| replayed.without_nonces.into())),
             ("notches_lost_without_nonce", sum(&|replayed| replayed.lost)),
             ("notches_lost_theory", sum(&|replayed| replayed.lost_theory)),
         ]
@@ -148,38 +160,48 @@ impl AccountsLab {
         let keys = keys(PEOPLE);
         let endowment = COINS_EACH as u64 * COIN_VALUE;
         let mut coins = Coins::new(PEOPLE, COINS_EACH)?;
-        let mut ledgers = [true, false].map(|counts_nonces| Accounts::new(&keys, endowment, counts_nonces));
-        let mut replayed = Replayed { is_sound: true, ..Replayed::default() };
+        let mut with_nonces = Accounts::new(&keys, endowment, true);
+        let mut without_nonces = Accounts::new(&keys, endowment, false);
+        let mut replayed = Replayed { balances_agree: true, ..Replayed::default() };
+
         for _ in 0..BLOCKS {
             for payment in payments(PEOPLE, PAYMENTS, random) {
                 coins.pay(payment)?;
-                for ledger in &mut ledgers {
-                    let signed = ledger.sign(payment, &keys[payment.from]);
-                    replayed.is_sound &= ledger.apply(&signed).is_ok();
+                for accounts in [&mut with_nonces, &mut without_nonces] {
+                    let signed = accounts.sign(payment, &keys[payment.from]);
+                    replayed.balances_agree &= accounts.apply(&signed).is_ok();
                 }
             }
             coins.confirm()?;
-            replayed.is_sound &= ledgers.iter().all(|ledger| ledger.balances() == coins.balances());
+            replayed.balances_agree &= agree(&coins, &with_nonces) && agree(&coins, &without_nonces);
         }
+
         let value = random.between(REPLAYED_VALUE.0, REPLAYED_VALUE.1);
         let payment = Payment { value, ..payments(PEOPLE, 1, random)[0] };
         let transaction = coins.pay(payment)?;
         coins.confirm()?;
-        let signed = ledgers.each_ref().map(|ledger| ledger.sign(payment, &keys[payment.from]));
-        for (ledger, signed) in ledgers.iter_mut().zip(&signed) {
-            replayed.is_sound &= ledger.apply(signed).is_ok() && ledger.balances() == coins.balances();
-        }
-        let before = ledgers[1].balances()[payment.from];
+
+        let signed_with_nonce = with_nonces.sign(payment, &keys[payment.from]);
+        let signed_without_nonce = without_nonces.sign(payment, &keys[payment.from]);
+        replayed.balances_agree &= with_nonces.apply(&signed_with_nonce).is_ok();
+        replayed.balances_agree &= without_nonces.apply(&signed_without_nonce).is_ok();
+        replayed.balances_agree &= agree(&coins, &with_nonces) && agree(&coins, &without_nonces);
+
+        let before = without_nonces.balances()[payment.from];
         for _ in 0..self.replays {
-            replayed.count[0] += u32::from(coins.replay(&transaction).is_ok());
-            replayed.count[1] += u32::from(ledgers[0].apply(&signed[0]).is_ok());
-            replayed.count[2] += u32::from(ledgers[1].apply(&signed[1]).is_ok());
+            replayed.with_coins += u32::from(coins.replay(&transaction).is_ok());
+            replayed.with_nonces += u32::from(with_nonces.apply(&signed_with_nonce).is_ok());
+            replayed.without_nonces += u32::from(without_nonces.apply(&signed_without_nonce).is_ok());
         }
-        replayed.lost = before - ledgers[1].balances()[payment.from];
+
+        replayed.lost = before - without_nonces.balances()[payment.from];
         replayed.lost_theory = value * u64::from(self.replays).min(before / value);
-        replayed.is_sound &= replayed.lost == replayed.lost_theory
-            && replayed.count[..2] == [0, 0]
-            && ledgers[0].balances() == coins.balances();
+        replayed.balances_agree &= agree(&coins, &with_nonces);
         Some(replayed)
     }
+}
+
+/// Whether everybody has the same balance on both ledgers.
+fn agree(coins: &Coins, accounts: &Accounts) -> bool {
+    accounts.balances() == coins.balances()
 }

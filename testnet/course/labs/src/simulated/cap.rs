@@ -126,7 +126,7 @@ impl Lab for Cap {
         let is_sound = |sample: &Sample| {
             sample.consistent && sample.answered.hits == sample.answered.trials && sample.answered.hits > 0
         };
-        let fits = all_allow(&[(&smaller, theory), (&larger, larger_theory)]);
+        let fits = all_allow(&[&smaller.against(theory), &larger.against(larger_theory)]);
         Row::new(f64::from(*confirmations), &smaller, theory, fits && samples.iter().all(is_sound)).with([
             ("trusted", smaller.trials as f64 / samples.len().max(1) as f64),
             ("trusted_theory", trusted),

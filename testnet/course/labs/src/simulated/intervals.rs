@@ -107,32 +107,29 @@ impl Lab for Intervals {
 
     fn row(&self, confirmations: &u32, samples: &[Observed]) -> Row {
         let mean = f64::from(*confirmations);
-        let estimate =
-            |figure: fn(&Waits) -> f64| Estimate::over(samples, |sample| figure(&sample.waits[confirmations]));
-        let from_a_moment = estimate(|waits| waits.from_a_moment);
-        let from_a_block = estimate(|waits| waits.from_a_block);
-        let around = estimate(|waits| waits.around);
-        let variance = estimate(|waits| waits.variance);
+        let waits: Vec<Waits> = samples.iter().map(|sample| sample.waits[confirmations]).collect();
+
+        let from_a_moment = Estimate::over(&waits, |waits| waits.from_a_moment).against(mean);
+        let from_a_block = Estimate::over(&waits, |waits| waits.from_a_block).against(mean);
+        let around = Estimate::over(&waits, |waits| waits.around).against(mean + 1.0);
+        let variance = Estimate::over(&waits, |waits| waits.variance).against(mean);
+
         let within = erlang(*confirmations, self.within * mean);
         // Waits overlap, so a run has only one independent wait for each `mean` blocks.
         let of_share = within * (1.0 - within) * mean * samples.len() as f64 / self.blocks as f64;
-        let block_within = estimate(|waits| waits.block_within).with_variance(of_share);
-        let moment_within = estimate(|waits| waits.moment_within).with_variance(of_share);
-        let pass = all_allow(&[
-            (&from_a_moment, mean),
-            (&from_a_block, mean),
-            (&around, mean + 1.0),
-            (&variance, mean),
-            (&block_within, within),
-            (&moment_within, within),
-        ]);
-        Row::new(mean, &from_a_moment, mean, pass).with([
-            ("from_a_block", from_a_block.mean),
-            ("variance", variance.mean),
-            ("around", around.mean),
-            ("around_theory", mean + 1.0),
-            ("within", block_within.mean),
-            ("within_theory", within),
+        let block_within = Estimate::over(&waits, |waits| waits.block_within).with_variance(of_share).against(within);
+        let moment_within = Estimate::over(&waits, |waits| waits.moment_within).with_variance(of_share).against(within);
+
+        let all_six_fit =
+            all_allow(&[&from_a_moment, &from_a_block, &around, &variance, &block_within, &moment_within]);
+
+        Row::new(mean, &from_a_moment.measured, from_a_moment.theory, all_six_fit).with([
+            ("from_a_block", from_a_block.measured.mean),
+            ("variance", variance.measured.mean),
+            ("around", around.measured.mean),
+            ("around_theory", around.theory),
+            ("within", block_within.measured.mean),
+            ("within_theory", block_within.theory),
         ])
     }
 

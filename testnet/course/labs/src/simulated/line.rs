@@ -38,7 +38,8 @@ use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_wire::frame::MAX_PIECE_BYTES;
 
 use crate::lab::{
-    About, Axis, Estimate, Figures, Lab, Plot, Row, Run, Series, Share, Uncertain, all_allow, happens, whole,
+    About, Axis, Comparison, Estimate, Figures, Lab, Plot, Row, Run, Series, Share, Uncertain, all_allow, happens,
+    mean_of, whole,
 };
 
 /// The window cannot fill a faster line.
@@ -102,7 +103,14 @@ const SHORT_BUFFER: Sender = Sender { buffer: (16 << 10) / PAYLOAD_BYTES, ..PLAI
 const PIECES: Sender = Sender { frame: (MAX_PIECE_BYTES as u64).div_ceil(PAYLOAD_BYTES), ..SHORT_BUFFER };
 /// QUIC chooses the stream again for each packet.
 const STREAMS: Sender = Sender { buffer: 0, frame: 1, has_two_streams: true };
-const SENDERS: [Sender; 4] = [PLAIN, SHORT_BUFFER, PIECES, STREAMS];
+
+impl Sender {
+    /// Sends a new block of this many packets over a copy of the connection.
+    fn deliver(self, connection: &Connection, packets: u64, came_at: u64, random: &mut Random) -> Delivery {
+        let ahead = self.buffer + random.below(self.frame);
+        connection.clone().deliver(ahead, packets, self.has_two_streams, came_at)
+    }
+}
 
 #[derive(Clone, Copy, Debug)]
 pub struct LineLab {
@@ -114,9 +122,14 @@ pub struct LineLab {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sample {
     new_connection: Delivery,
-    behind_old_blocks: [Delivery; 4],
+    /// Behind old blocks, with each [`Sender`].
+    plain: Delivery,
+    short_buffer: Delivery,
+    pieces: Delivery,
+    streams: Delivery,
     /// With loss, on one stream and on two.
-    lossy: [Delivery; 2],
+    pieces_with_loss: Delivery,
+    streams_with_loss: Delivery,
     /// Means over time, with loss.
     window: f64,
     mbit: f64,
@@ -157,14 +170,14 @@ impl Lab for LineLab {
         let (acknowledged, window_micros) = (lossy.acknowledged, lossy.window_micros);
         lossy.send_until(2 * micros);
 
-        let mut deliver = |connection: &Connection, sender: Sender, came_at| {
-            let ahead = sender.buffer + random.below(sender.frame);
-            connection.clone().deliver(ahead, packets, sender.has_two_streams, came_at)
-        };
         Sample {
-            new_connection: deliver(&new, STREAMS, 0),
-            behind_old_blocks: SENDERS.map(|sender| deliver(&full, sender, full.now)),
-            lossy: [PIECES, STREAMS].map(|sender| deliver(&lossy, sender, 2 * micros)),
+            new_connection: STREAMS.deliver(&new, packets, 0, &mut random),
+            plain: PLAIN.deliver(&full, packets, full.now, &mut random),
+            short_buffer: SHORT_BUFFER.deliver(&full, packets, full.now, &mut random),
+            pieces: PIECES.deliver(&full, packets, full.now, &mut random),
+            streams: STREAMS.deliver(&full, packets, full.now, &mut random),
+            pieces_with_loss: PIECES.deliver(&lossy, packets, 2 * micros, &mut random),
+            streams_with_loss: STREAMS.deliver(&lossy, packets, 2 * micros, &mut random),
             window: (lossy.window_micros - window_micros) / micros as f64,
             mbit: mbit((lossy.acknowledged - acknowledged) as f64, micros as f64),
         }
@@ -172,48 +185,53 @@ impl Lab for LineLab {
 
     fn row(&self, kilobytes: &u32, samples: &[Sample]) -> Row {
         let packets = packets(f64::from(*kilobytes));
+
         // Whole microseconds add up without rounding, so an exact theory fits exactly.
         let stairs = Estimate::over(samples, |sample| sample.new_connection.micros as f64);
-        let waits = [0, 1, 2, 3].map(|one| {
-            // The rest of a frame is evenly distributed.
-            let variance = ((SENDERS[one].frame.pow(2) - 1) * self.packet_micros().pow(2)) as f64 / 12.0;
-            Estimate::over(samples, |sample| sample.behind_old_blocks[one].micros as f64).with_variance(variance)
-        });
-        let theories = SENDERS.map(|sender| self.behind_old_blocks(sender, packets));
-        let mut figures: Vec<(&dyn Uncertain, f64)> = vec![(&stairs, self.slow_start(packets))];
-        figures.extend(waits.iter().zip(theories).map(|(wait, theory)| (wait as &dyn Uncertain, theory)));
+        let stairs = stairs.against(self.slow_start(packets));
 
-        // Each tooth of the sawtooth is about one independent sample, and deviates by about half of the mean.
-        let throughput = Estimate::over(samples, |sample| sample.mbit);
-        let throughput = throughput.with_variance(self.mathis_mbit().powi(2) / LOSSES / 4.0);
-        let held = [0, 1].map(|one| Share::over(samples, |sample| sample.lossy[one].is_held_up));
-        let window = self.mean_window();
-        let risks = [window, window.min(packets as f64)].map(|count| 1.0 - (1.0 - self.loss).powf(count));
-        if self.loss <= MAX_LOSS_OF_MATHIS {
-            figures.push(roughly(&throughput, self.mathis_mbit(), THROUGHPUT_TOLERANCE));
-            figures.extend([0, 1].map(|one| roughly(&held[one], risks[one], HELD_UP_TOLERANCE)));
+        let plain = self.wait(PLAIN, packets, samples, |sample| sample.plain);
+        let short_buffer = self.wait(SHORT_BUFFER, packets, samples, |sample| sample.short_buffer);
+        let pieces = self.wait(PIECES, packets, samples, |sample| sample.pieces);
+        let streams = self.wait(STREAMS, packets, samples, |sample| sample.streams);
+
+        let throughput = self.throughput(samples);
+        let pieces_held_up = Share::over(samples, |sample| sample.pieces_with_loss.is_held_up)
+            .against(self.risk_of_loss(self.mean_window()));
+        let streams_held_up = Share::over(samples, |sample| sample.streams_with_loss.is_held_up)
+            .against(self.risk_of_loss(self.mean_window().min(packets as f64)));
+
+        let pass = if self.loss <= MAX_LOSS_OF_MATHIS {
+            all_allow(&[
+                &stairs,
+                &plain,
+                &short_buffer,
+                &pieces,
+                &streams,
+                &roughly(throughput, THROUGHPUT_TOLERANCE),
+                &roughly(pieces_held_up, HELD_UP_TOLERANCE),
+                &roughly(streams_held_up, HELD_UP_TOLERANCE),
+            ])
         } else {
-            figures.push((&throughput, throughput.mean.min(self.mathis_mbit() * (1.0 + THROUGHPUT_TOLERANCE))));
-        }
-        let lossy = [0, 1].map(|one| Estimate::over(samples, |sample| sample.lossy[one].micros as f64).mean);
-        Row::exact(f64::from(*kilobytes), stairs.mean / 1e3, self.slow_start(packets) / 1e3, all_allow(&figures)).with(
-            [
-                ("plain_ms", waits[0].mean / 1e3),
-                ("plain_theory", theories[0] / 1e3),
-                ("short_buffer_ms", waits[1].mean / 1e3),
-                ("short_buffer_theory", theories[1] / 1e3),
-                ("pieces_ms", waits[2].mean / 1e3),
-                ("pieces_theory", theories[2] / 1e3),
-                ("streams_ms", waits[3].mean / 1e3),
-                ("streams_theory", theories[3] / 1e3),
-                ("pieces_held_up", held[0].value()),
-                ("pieces_held_up_theory", risks[0]),
-                ("streams_held_up", held[1].value()),
-                ("streams_held_up_theory", risks[1]),
-                ("pieces_with_loss_ms", lossy[0] / 1e3),
-                ("streams_with_loss_ms", lossy[1] / 1e3),
-            ],
-        )
+            all_allow(&[&stairs, &plain, &short_buffer, &pieces, &streams, &at_most(throughput, THROUGHPUT_TOLERANCE)])
+        };
+
+        Row::exact(f64::from(*kilobytes), stairs.measured.mean / 1e3, stairs.theory / 1e3, pass).with([
+            ("plain_ms", plain.measured.mean / 1e3),
+            ("plain_theory", plain.theory / 1e3),
+            ("short_buffer_ms", short_buffer.measured.mean / 1e3),
+            ("short_buffer_theory", short_buffer.theory / 1e3),
+            ("pieces_ms", pieces.measured.mean / 1e3),
+            ("pieces_theory", pieces.theory / 1e3),
+            ("streams_ms", streams.measured.mean / 1e3),
+            ("streams_theory", streams.theory / 1e3),
+            ("pieces_held_up", pieces_held_up.measured.value()),
+            ("pieces_held_up_theory", pieces_held_up.theory),
+            ("streams_held_up", streams_held_up.measured.value()),
+            ("streams_held_up_theory", streams_held_up.theory),
+            ("pieces_with_loss_ms", mean_of(samples, |sample| sample.pieces_with_loss.micros as f64) / 1e3),
+            ("streams_with_loss_ms", mean_of(samples, |sample| sample.streams_with_loss.micros as f64) / 1e3),
+        ])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {
@@ -260,9 +278,18 @@ impl Lab for LineLab {
     }
 }
 
-/// Pairs a figure with the nearest value that an approximate theory allows.
-fn roughly(figure: &dyn Uncertain, theory: f64, tolerance: f64) -> (&dyn Uncertain, f64) {
-    (figure, figure.value().clamp(theory * (1.0 - tolerance), theory * (1.0 + tolerance)))
+/// Compares a figure with the nearest value that an approximate theory allows.
+fn roughly<F: Uncertain>(figure: Comparison<F>, tolerance: f64) -> Comparison<F> {
+    let Comparison { measured, theory } = figure;
+    let nearest = measured.value().clamp(theory * (1.0 - tolerance), theory * (1.0 + tolerance));
+    measured.against(nearest)
+}
+
+/// The same for a theory that is only an upper limit.
+fn at_most<F: Uncertain>(figure: Comparison<F>, tolerance: f64) -> Comparison<F> {
+    let Comparison { measured, theory } = figure;
+    let nearest = measured.value().min(theory * (1.0 + tolerance));
+    measured.against(nearest)
 }
 
 /// The throughput without the packets' headers.
@@ -275,6 +302,32 @@ fn packets(kilobytes: f64) -> u64 {
 }
 
 impl LineLab {
+    /// The microseconds that a sender's block needs behind old blocks. `delivery` finds that block in a sample.
+    fn wait(
+        self,
+        sender: Sender,
+        packets: u64,
+        samples: &[Sample],
+        delivery: fn(&Sample) -> Delivery,
+    ) -> Comparison<Estimate> {
+        // The rest of a frame is evenly distributed.
+        let variance = ((sender.frame.pow(2) - 1) * self.packet_micros().pow(2)) as f64 / 12.0;
+        let micros = Estimate::over(samples, |sample| delivery(sample).micros as f64).with_variance(variance);
+        micros.against(self.behind_old_blocks(sender, packets))
+    }
+
+    /// The Mbit/s of a connection with loss.
+    fn throughput(self, samples: &[Sample]) -> Comparison<Estimate> {
+        // Each tooth of the sawtooth is about one independent sample, and deviates by about half of the mean.
+        let variance = self.mathis_mbit().powi(2) / LOSSES / 4.0;
+        Estimate::over(samples, |sample| sample.mbit).with_variance(variance).against(self.mathis_mbit())
+    }
+
+    /// The probability that at least one of this many packets is lost.
+    fn risk_of_loss(self, packets: f64) -> f64 {
+        1.0 - (1.0 - self.loss).powf(packets)
+    }
+
     fn packet_micros(self) -> u64 {
         PACKET_BITS / u64::from(self.mbit)
     }

@@ -29,7 +29,9 @@ use tally_meet::table::{Contact, Id, Table};
 use tally_node_core::input::Random;
 use tally_wire::groups::{AddressGroups, Scope};
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, whole};
+use crate::lab::{
+    About, Axis, Comparison, Estimate, Lab, Row, Run, Series, Share, Uncertain, all_allow, mean_of, whole,
+};
 use crate::simulated::eclipse::all_hostile;
 
 /// Look-ups in each world whose hops are counted.
@@ -92,30 +94,46 @@ impl Lab for LookupLab {
     }
 
     fn row(&self, nodes: &usize, samples: &[Sample]) -> Row {
-        // The look-ups within a world show how much its mean varies, even if all worlds have the same mean.
-        let variance = Estimate::over(samples, |sample| Estimate::of(&sample.hops).error.powi(2)).mean;
-        let hops = Estimate::over(samples, |sample| Estimate::of(&sample.hops).mean).with_variance(variance);
-        let theory = expected_hops(*nodes);
-        let [surrounded, meeting_points] = [BUCKET_SIZE, CLOSEST_MEETING_POINTS].map(|places| {
-            let share = Share::over(samples, |sample| sample.hostile.iter().take(places).all(|is_hostile| *is_hostile));
-            (share, all_hostile(self.keys as f64 / (self.keys + 1) as f64, nodes * (self.keys + 1), places))
-        });
-        let most = samples.iter().map(|sample| sample.places_from_one_network).max().unwrap_or(0);
-        let fits = all_allow(&[(&hops, theory), (&surrounded.0, surrounded.1), (&meeting_points.0, meeting_points.1)]);
-        Row::new(*nodes as f64, &hops, theory, fits && most <= MAX_PER_GROUP).with([
-            ("questions", Estimate::over(samples, |sample| sample.questions as f64).mean),
+        let hops = mean_hops(samples).against(expected_hops(*nodes));
+        let surrounded = self.attacks_on_closest(BUCKET_SIZE, *nodes, samples);
+        let meeting_points_lost = self.attacks_on_closest(CLOSEST_MEETING_POINTS, *nodes, samples);
+        let most_from_one_network = samples.iter().map(|sample| sample.places_from_one_network).max().unwrap_or(0);
+
+        let hops_and_attacks_fit = all_allow(&[&hops, &surrounded, &meeting_points_lost]);
+        let no_network_exceeds_its_share = most_from_one_network <= MAX_PER_GROUP;
+        let pass = hops_and_attacks_fit && no_network_exceeds_its_share;
+
+        Row::new(*nodes as f64, &hops.measured, hops.theory, pass).with([
+            ("questions", mean_of(samples, |sample| sample.questions as f64)),
             ("keys_tried", (self.keys * nodes) as f64),
-            ("surrounded", surrounded.0.value()),
-            ("surrounded_theory", surrounded.1),
-            ("meeting_points_lost", meeting_points.0.value()),
-            ("meeting_points_lost_theory", meeting_points.1),
-            ("places_from_one_network", most as f64),
+            ("surrounded", surrounded.measured.value()),
+            ("surrounded_theory", surrounded.theory),
+            ("meeting_points_lost", meeting_points_lost.measured.value()),
+            ("meeting_points_lost_theory", meeting_points_lost.theory),
+            ("places_from_one_network", most_from_one_network as f64),
         ])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {
         vec![Series::measured(rows), Series::theory(rows)]
     }
+}
+
+impl LookupLab {
+    /// The share of worlds in which the victim's `closest` nodes are all hostile, among `nodes` honest ones.
+    fn attacks_on_closest(&self, closest: usize, nodes: usize, samples: &[Sample]) -> Comparison<Share> {
+        let hostile_share = self.keys as f64 / (self.keys + 1) as f64;
+        let identities = nodes * (self.keys + 1);
+        let theory = all_hostile(hostile_share, identities, closest);
+
+        Share::over(samples, |sample| sample.hostile.iter().take(closest).all(|is_hostile| *is_hostile)).against(theory)
+    }
+}
+
+fn mean_hops(samples: &[Sample]) -> Estimate {
+    // The look-ups within a world show how much its mean varies, even if all worlds have the same mean.
+    let variance = mean_of(samples, |sample| Estimate::of(&sample.hops).error.powi(2));
+    Estimate::over(samples, |sample| Estimate::of(&sample.hops).mean).with_variance(variance)
 }
 
 /// The hops among this many nodes, by the formula above.

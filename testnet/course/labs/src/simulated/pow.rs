@@ -17,7 +17,9 @@ use tally_primitives::params::Params;
 use tally_primitives::pow::Target;
 use tally_sim::events::random_hash;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Share, Uncertain, all_allow, whole};
+use crate::lab::{
+    About, Axis, Comparison, Estimate, Figures, Lab, Point, Row, Run, Series, Share, Uncertain, all_allow, whole,
+};
 
 /// The most zero bits that can be asked for: a search takes 16 million hashes.
 pub const MAX_ZERO_BITS: u32 = 24;
@@ -93,21 +95,21 @@ impl Lab for Pow {
         let chance = chance(&target_of(*zero_bits));
         let mean = 1.0 / chance;
         let hashes = all_hashes(samples);
-        let needed = Estimate::over(&hashes, |hashes| *hashes as f64);
-        let [once, thrice] =
-            [1.0, 3.0].map(|means| Share::over(&hashes, |hashes| *hashes > whole(means * mean) as u64));
-        let [once_theory, thrice_theory] = [1.0, 3.0].map(|means| longer(chance, means));
-        // Of the searches that have failed for a mean: how many hashes more they need.
-        let left = hashes.iter().filter_map(|hashes| hashes.checked_sub(whole(mean) as u64).filter(|more| *more > 0));
-        let left = Estimate::of(&left.map(|more| more as f64).collect::<Vec<_>>());
-        let is_valid = samples.iter().all(|sample| sample.refused == 0);
-        let fits = all_allow(&[(&needed, mean), (&once, once_theory), (&thrice, thrice_theory), (&left, mean)]);
-        Row::new(f64::from(*zero_bits), &needed, mean, is_valid && fits).with([
-            ("over_1_mean", once.value()),
-            ("over_1_theory", once_theory),
-            ("over_3_means", thrice.value()),
-            ("over_3_theory", thrice_theory),
-            ("more_after_1_mean", left.mean),
+
+        let needed = Estimate::over(&hashes, |hashes| *hashes as f64).against(mean);
+        let over_one_mean = share_over(1.0, &hashes, chance);
+        let over_three_means = share_over(3.0, &hashes, chance);
+        let left_after_a_mean = hashes_left_after(whole(mean) as u64, &hashes).against(mean);
+
+        let figures_fit = all_allow(&[&needed, &over_one_mean, &over_three_means, &left_after_a_mean]);
+        let every_header_is_valid = samples.iter().all(|sample| sample.refused == 0);
+
+        Row::new(f64::from(*zero_bits), &needed.measured, needed.theory, figures_fit && every_header_is_valid).with([
+            ("over_1_mean", over_one_mean.measured.value()),
+            ("over_1_theory", over_one_mean.theory),
+            ("over_3_means", over_three_means.measured.value()),
+            ("over_3_theory", over_three_means.theory),
+            ("more_after_1_mean", left_after_a_mean.measured.mean),
         ])
     }
 
@@ -130,6 +132,19 @@ impl Lab for Pow {
             ("hashes_to_find_on_mainnet_at_least", 1.0 / chance(&Params::mainnet().target_limit())),
         ]
     }
+}
+
+/// The share of searches that need more hashes than this many times the mean.
+fn share_over(means: f64, hashes: &[u64], chance: f64) -> Comparison<Share> {
+    let mean = 1.0 / chance;
+    let limit = whole(means * mean) as u64;
+    Share::over(hashes, |hashes| *hashes > limit).against(longer(chance, means))
+}
+
+/// How many more hashes a search needs after this many have failed.
+fn hashes_left_after(failed: u64, hashes: &[u64]) -> Estimate {
+    let longer: Vec<u64> = hashes.iter().copied().filter(|hashes| *hashes > failed).collect();
+    Estimate::over(&longer, |hashes| (hashes - failed) as f64)
 }
 
 fn mean_at_the_hardest(rows: &[Row]) -> f64 {
