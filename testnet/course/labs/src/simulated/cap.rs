@@ -25,13 +25,12 @@ use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_sim::world::World;
 
 use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow};
-use crate::simulated::partition::{HOSTS, meet, split_world};
+use crate::simulated::partition::{HOSTS, Side, Sides, double_spend, meet, split_world};
 
 /// Between two blocks, so that every node on a side has the last one when the next is found.
 const SPACING_MS: u64 = 1_000;
 
-/// Fees in notches: of the two payments of one coin, and of those made during the split.
-const DOUBLE_FEES: [u64; 2] = [5_000, 6_000];
+/// The fee of the payments that are made during the split, in notches.
 const WRITE_FEE: u64 = 7_000;
 
 #[derive(Clone, Debug)]
@@ -42,17 +41,23 @@ pub struct Cap {
     pub blocks: u32,
 }
 
-/// What the clients of one split saw. The second side is the smaller one.
+/// What the clients of one split saw.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     /// Confirmations that each side's payment had before the sides met.
-    seen: [u32; 2],
+    seen: Sides<u32>,
     /// Whether each side's payment is gone afterwards.
-    undone: [bool; 2],
+    undone: Sides<bool>,
     /// Reads and writes during the split, and those that succeeded.
     answered: Share,
     /// Afterwards all nodes agree, one payment of the two is confirmed, and no other is lost.
     consistent: bool,
+}
+
+impl Sample {
+    fn is_fully_answered(&self) -> bool {
+        self.answered.hits == self.answered.trials && self.answered.hits > 0
+    }
 }
 
 /// The probability that a payment is undone that has these confirmations on a side with this share of the hash rate,
@@ -106,32 +111,31 @@ impl Lab for Cap {
         }
         let seen = clients.read_doubles(&world);
         meet(&mut world, |_| miners.index(HOSTS));
+        let seen_afterwards = clients.read_doubles(&world);
         Sample {
             seen,
-            undone: clients.read_doubles(&world).map(|confirmations| confirmations == 0),
+            undone: Sides::from_fn(|side| seen_afterwards[side] == 0),
             answered: clients.answered,
             consistent: clients.is_consistent(&world),
         }
     }
 
     fn row(&self, confirmations: &u32, samples: &[Sample]) -> Row {
-        let [larger, smaller] = [0, 1].map(|side| {
-            let mut gone = Share::default();
-            let trusted = samples.iter().filter(|sample| sample.seen[side] >= *confirmations);
-            trusted.for_each(|sample| gone.count(sample.undone[side]));
-            gone
-        });
-        let (theory, trusted) = undone(self.share(), self.blocks, *confirmations);
+        let (smaller_theory, trusted_theory) = undone(self.share(), self.blocks, *confirmations);
         let (larger_theory, _) = undone(1.0 - self.share(), self.blocks, *confirmations);
-        let is_sound = |sample: &Sample| {
-            sample.consistent && sample.answered.hits == sample.answered.trials && sample.answered.hits > 0
-        };
-        let fits = all_allow(&[&smaller.against(theory), &larger.against(larger_theory)]);
-        Row::new(f64::from(*confirmations), &smaller, theory, fits && samples.iter().all(is_sound)).with([
-            ("trusted", smaller.trials as f64 / samples.len().max(1) as f64),
-            ("trusted_theory", trusted),
-            ("larger_side_undone", larger.value()),
-            ("larger_side_theory", larger_theory),
+        let smaller = share_undone(Side::Smaller, *confirmations, samples).against(smaller_theory);
+        let larger = share_undone(Side::Larger, *confirmations, samples).against(larger_theory);
+
+        let both_sides_fit = all_allow(&[&smaller, &larger]);
+        let everything_is_answered = samples.iter().all(Sample::is_fully_answered);
+        let all_agree_afterwards = samples.iter().all(|sample| sample.consistent);
+        let pass = both_sides_fit && everything_is_answered && all_agree_afterwards;
+
+        Row::new(f64::from(*confirmations), &smaller.measured, smaller.theory, pass).with([
+            ("trusted", smaller.measured.trials as f64 / samples.len().max(1) as f64),
+            ("trusted_theory", trusted_theory),
+            ("larger_side_undone", larger.measured.value()),
+            ("larger_side_theory", larger.theory),
         ])
     }
 
@@ -163,12 +167,18 @@ impl Cap {
     }
 }
 
+/// Of a side's payments that had these confirmations, the share that is gone afterwards.
+fn share_undone(side: Side, confirmations: u32, samples: &[Sample]) -> Share {
+    let trusted: Vec<&Sample> = samples.iter().filter(|sample| sample.seen[side] >= confirmations).collect();
+    Share::over(&trusted, |sample| sample.undone[side])
+}
+
 /// A client on each side, and what they did.
 struct Clients {
     /// The node that each client asks.
-    hosts: [usize; 2],
+    hosts: Sides<usize>,
     /// The payments of one coin, one for each side.
-    doubles: [Transaction; 2],
+    doubles: Sides<Transaction>,
     coins: Vec<(OutPoint, Output)>,
     written: Vec<Transaction>,
     answered: Share,
@@ -179,18 +189,20 @@ impl Clients {
         let params = world.params().clone();
         let mut coins = testing::allocations(&params);
         let coin = coins.pop().expect("genesis allocates coins");
-        let doubles = DOUBLE_FEES.map(|fee| testing::pay_on(&params, &coin, fee));
-        let hosts = [0, border];
-        let mut clients = Clients { hosts, doubles, coins, written: Vec::new(), answered: Share::default() };
-        for (host, payment) in hosts.into_iter().zip(clients.doubles.clone()) {
-            clients.answered.count(world.submit(host, payment));
+        let doubles = double_spend(&params, &coin);
+        let hosts = Sides { larger: 0, smaller: border };
+
+        let mut answered = Share::default();
+        for side in Side::BOTH {
+            answered.count(world.submit(hosts[side], doubles[side].clone()));
         }
-        clients
+
+        Clients { hosts, doubles, coins, written: Vec::new(), answered }
     }
 
     /// Each client reads its balance (the coin of its payment) and the tip, and pays as long as it has coins.
     fn read_and_write(&mut self, world: &mut World) {
-        for side in 0..2 {
+        for side in Side::BOTH {
             let host = self.hosts[side];
             let coin = OutPoint { txid: self.doubles[side].txid(), index: 0 };
             let answers = world.node(host).is_some_and(|node| {
@@ -206,16 +218,18 @@ impl Clients {
     }
 
     /// The confirmations of each side's payment at its own node.
-    fn read_doubles(&self, world: &World) -> [u32; 2] {
-        [0, 1].map(|side| world.confirmations(self.hosts[side], &self.doubles[side].txid()))
+    fn read_doubles(&self, world: &World) -> Sides<u32> {
+        Sides::from_fn(|side| world.confirmations(self.hosts[side], &self.doubles[side].txid()))
     }
 
     fn is_consistent(&self, world: &World) -> bool {
-        let [first, second] = &self.doubles;
-        world.agrees()
-            && self.hosts.into_iter().all(|host| {
-                let is_confirmed = |payment: &Transaction| world.confirmations(host, &payment.txid()) > 0;
-                is_confirmed(first) != is_confirmed(second) && self.written.iter().all(is_confirmed)
-            })
+        world.agrees() && Side::BOTH.into_iter().all(|side| self.is_settled_at(self.hosts[side], world))
+    }
+
+    /// Whether a node has confirmed exactly one payment of the double spend, and all other payments.
+    fn is_settled_at(&self, host: usize, world: &World) -> bool {
+        let is_confirmed = Sides::from_fn(|side| world.confirmations(host, &self.doubles[side].txid()) > 0);
+        let no_write_is_lost = self.written.iter().all(|payment| world.confirmations(host, &payment.txid()) > 0);
+        is_confirmed.larger != is_confirmed.smaller && no_write_is_lost
     }
 }

@@ -143,7 +143,7 @@ fn watch_partition() -> Watched {
         places: partition::LENGTHS.map(f64::from).to_vec(),
         is_quick: false,
         theory: |majority| {
-            let lost = |length| partition::blocks_lost(whole(majority.round()), length).0;
+            let lost = |length| partition::blocks_lost(whole(majority.round()), length).mean;
             vec![Series::curve("theory", Partition::ABOUT.x, 0.0, 45.0, lost)]
         },
         sample: |majority, place, run| {

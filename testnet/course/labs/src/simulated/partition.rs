@@ -11,12 +11,15 @@
 //! Experiment: real nodes, with payments on both sides and with double spends across the split. Measured: blocks lost,
 //! and what became of the payments.
 
+use std::ops::{Index, IndexMut};
+
 use tally_node_core::testing;
-use tally_primitives::transaction::Transaction;
+use tally_primitives::params::Params;
+use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_sim::network::{Network, all_linked};
 use tally_sim::world::{Miner, World, WorldConfig};
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Uncertain};
+use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Uncertain, mean_of};
 
 pub(super) const HOSTS: usize = 10;
 /// Hosts of the larger side. The others are the smaller one.
@@ -36,6 +39,50 @@ const PAYMENTS: usize = 3;
 /// Longer than the longest pause before a node calls a lost peer again.
 const MEET_MS: u64 = 100_000;
 
+/// A side of a split network, by its number of hosts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Side {
+    Larger,
+    Smaller,
+}
+
+impl Side {
+    pub(super) const BOTH: [Side; 2] = [Side::Larger, Side::Smaller];
+}
+
+/// A value for each side.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Sides<T> {
+    pub(super) larger: T,
+    pub(super) smaller: T,
+}
+
+impl<T> Sides<T> {
+    pub(super) fn from_fn(value: impl Fn(Side) -> T) -> Sides<T> {
+        Sides { larger: value(Side::Larger), smaller: value(Side::Smaller) }
+    }
+}
+
+impl<T> Index<Side> for Sides<T> {
+    type Output = T;
+
+    fn index(&self, side: Side) -> &T {
+        match side {
+            Side::Larger => &self.larger,
+            Side::Smaller => &self.smaller,
+        }
+    }
+}
+
+impl<T> IndexMut<Side> for Sides<T> {
+    fn index_mut(&mut self, side: Side) -> &mut T {
+        match side {
+            Side::Larger => &mut self.larger,
+            Side::Smaller => &mut self.smaller,
+        }
+    }
+}
+
 pub struct Partition;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,9 +95,16 @@ pub struct Sample {
     odd_pairs: usize,
 }
 
-/// The mean and the variance of the smaller of two Poisson numbers, and how often the smaller side wins: with the
-/// greater number, or with the same number and the next block. `majority` is the number of hosts on the larger side.
-pub(super) fn blocks_lost(majority: usize, length: f64) -> (f64, f64, f64) {
+/// What the theory says about the blocks that are lost: they are the smaller of two Poisson numbers.
+pub(super) struct BlocksLost {
+    pub(super) mean: f64,
+    variance: f64,
+    /// How often the smaller side wins: with the greater number, or with the same number and the next block.
+    minority_wins: f64,
+}
+
+/// `majority` is the number of hosts on the larger side.
+pub(super) fn blocks_lost(majority: usize, length: f64) -> BlocksLost {
     let share = majority as f64 / HOSTS as f64;
     let (larger, smaller) = (poisson(share * length), poisson((1.0 - share) * length));
     let (mut lost, mut squares, mut wins) = (0.0, 0.0, 0.0);
@@ -65,7 +119,7 @@ pub(super) fn blocks_lost(majority: usize, length: f64) -> (f64, f64, f64) {
             }
         }
     }
-    (lost, squares - lost * lost, wins)
+    BlocksLost { mean: lost, variance: squares - lost * lost, minority_wins: wins }
 }
 
 fn poisson(mean: f64) -> Vec<f64> {
@@ -103,21 +157,25 @@ pub(super) fn meet(world: &mut World, mut next_miner: impl FnMut(&mut World) -> 
 /// The experiment: hosts are split for a time, in spacings, and meet again.
 pub(super) fn split(majority: usize, length: u32, seed: u64) -> Sample {
     let mut world = split_world(majority, seed);
-    let before = world.height(0);
-    let paid = Paid::on_both_sides(&mut world, majority);
+    let hosts = Sides { larger: 0, smaller: majority };
+    let before = world.height(hosts.larger);
+    let paid = Paid::on_both_sides(&mut world, hosts);
+
     world.start_mining(Miner::equal(HOSTS, SPACING_MS));
     world.run(u64::from(length) * SPACING_MS);
     world.stop_mining();
-    let smaller = world.node(majority).map(|node| node.chain().tip().hash);
-    let found = [0, majority].map(|host| world.height(host) - before);
+    let minority_tip = world.node(hosts.smaller).map(|node| node.chain().tip().hash);
+    let found = Sides::from_fn(|side| world.height(hosts[side]) - before);
+
     meet(&mut world, |world| world.random.index(HOSTS));
-    let is_active = world.node(0).zip(smaller).is_some_and(|(node, hash)| node.chain().is_active(&hash));
-    let minority_won = found[1] > 0 && is_active;
+    let is_active = world.node(hosts.larger).zip(minority_tip).is_some_and(|(node, tip)| node.chain().is_active(&tip));
+    let minority_won = found.smaller > 0 && is_active;
+
     Sample {
-        blocks_lost: if minority_won { found[0] } else { found[1] },
+        blocks_lost: if minority_won { found.larger } else { found.smaller },
         minority_won,
         payments_lost: paid.alone.iter().filter(|payment| !is_confirmed(&world, payment)).count(),
-        odd_pairs: paid.pairs.iter().filter(|[a, b]| is_confirmed(&world, a) == is_confirmed(&world, b)).count(),
+        odd_pairs: paid.pairs.iter().filter(|pair| !is_one_confirmed(&world, pair)).count(),
     }
 }
 
@@ -140,13 +198,16 @@ impl Lab for Partition {
     }
 
     fn row(&self, length: &u32, samples: &[Sample]) -> Row {
-        let (theory, variance, wins_theory) = blocks_lost(MAJORITY, f64::from(*length));
-        let lost = Estimate::over(samples, |sample| f64::from(sample.blocks_lost)).with_variance(variance);
+        let theory = blocks_lost(MAJORITY, f64::from(*length));
+        let lost = Estimate::over(samples, |sample| f64::from(sample.blocks_lost)).with_variance(theory.variance);
         let payments_lost: usize = samples.iter().map(|sample| sample.payments_lost).sum();
-        let is_sound = payments_lost == 0 && samples.iter().all(|sample| sample.odd_pairs == 0);
-        Row::new(f64::from(*length), &lost, theory, is_sound && lost.allows(theory)).with([
-            ("minority_wins", Estimate::over(samples, |sample| f64::from(u8::from(sample.minority_won))).mean),
-            ("minority_wins_theory", wins_theory),
+
+        let one_of_each_double_spend_is_confirmed = samples.iter().all(|sample| sample.odd_pairs == 0);
+        let pass = lost.allows(theory.mean) && payments_lost == 0 && one_of_each_double_spend_is_confirmed;
+
+        Row::new(f64::from(*length), &lost, theory.mean, pass).with([
+            ("minority_wins", mean_of(samples, |sample| f64::from(sample.minority_won))),
+            ("minority_wins_theory", theory.minority_wins),
             ("payments_lost", payments_lost as f64),
             ("double_payments_dead", (PAYMENTS * samples.len()) as f64),
         ])
@@ -156,7 +217,7 @@ impl Lab for Partition {
         let x = Self::ABOUT.x;
         vec![
             Series::measured(rows),
-            Series::curve("theory", x, 0.0, 45.0, |length| blocks_lost(MAJORITY, length).0),
+            Series::curve("theory", x, 0.0, 45.0, |length| blocks_lost(MAJORITY, length).mean),
             Series::curve("0.3 m", x, 0.0, 45.0, |length| 0.3 * length),
         ]
     }
@@ -165,28 +226,41 @@ impl Lab for Partition {
 struct Paid {
     alone: Vec<Transaction>,
     /// Double spends: one payment on each side, of the same coin.
-    pairs: Vec<[Transaction; 2]>,
+    pairs: Vec<Sides<Transaction>>,
 }
 
 impl Paid {
-    fn on_both_sides(world: &mut World, majority: usize) -> Paid {
+    fn on_both_sides(world: &mut World, hosts: Sides<usize>) -> Paid {
         let params = world.params().clone();
         let coins = testing::allocations(&params);
         let mut paid = Paid { alone: Vec::new(), pairs: Vec::new() };
+
         for number in 0..PAYMENTS {
-            for (side, host) in [(0, 0), (1, majority)] {
-                let payment = testing::pay_on(&params, &coins[2 * number + side], 5_000);
-                world.submit(host, payment.clone());
+            let own_coins = Sides { larger: &coins[2 * number], smaller: &coins[2 * number + 1] };
+            for side in Side::BOTH {
+                let payment = testing::pay_on(&params, own_coins[side], 5_000);
+                world.submit(hosts[side], payment.clone());
                 paid.alone.push(payment);
             }
+
             let coin = &coins[2 * PAYMENTS + number];
-            let pair = [5_000, 6_000].map(|fee| testing::pay_on(&params, coin, fee));
-            world.submit(0, pair[0].clone());
-            world.submit(majority, pair[1].clone());
+            let pair = double_spend(&params, coin);
+            for side in Side::BOTH {
+                world.submit(hosts[side], pair[side].clone());
+            }
             paid.pairs.push(pair);
         }
         paid
     }
+}
+
+/// Two payments of one coin, one for each side. Their fees make them differ.
+pub(super) fn double_spend(params: &Params, coin: &(OutPoint, Output)) -> Sides<Transaction> {
+    Sides { larger: testing::pay_on(params, coin, 5_000), smaller: testing::pay_on(params, coin, 6_000) }
+}
+
+fn is_one_confirmed(world: &World, pair: &Sides<Transaction>) -> bool {
+    is_confirmed(world, &pair.larger) != is_confirmed(world, &pair.smaller)
 }
 
 fn is_confirmed(world: &World, payment: &Transaction) -> bool {

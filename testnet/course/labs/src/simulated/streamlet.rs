@@ -141,8 +141,11 @@ impl Validator {
     /// Rule 3, for a chain that ends with a block that was just notarised.
     fn finalise(&mut self, blocks: &Blocks, third: BlockId) {
         let second = blocks.get(third).parent;
-        let epochs = [blocks.get(second).parent, second, third].map(|id| blocks.get(id).epoch);
-        let are_consecutive = epochs[0] + 1 == epochs[1] && epochs[1] + 1 == epochs[2];
+        let first = blocks.get(second).parent;
+
+        let middle_epoch = blocks.get(second).epoch;
+        let are_consecutive =
+            blocks.get(first).epoch + 1 == middle_epoch && middle_epoch + 1 == blocks.get(third).epoch;
         if are_consecutive && blocks.get(second).height > blocks.get(self.last_final).height {
             self.last_final = second;
         }

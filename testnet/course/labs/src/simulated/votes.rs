@@ -24,8 +24,8 @@ use std::collections::BTreeSet;
 
 use tally_node_core::input::Random;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, happens};
-use crate::simulated::partition::HOSTS;
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, happens, mean_of};
+use crate::simulated::partition::{HOSTS, Side, Sides};
 use crate::simulated::streamlet::{BlockId, Blocks, Finality, GENESIS, Validator, contradict, is_quorum};
 
 /// How long a split lasts. Without late votes, a side with a quorum needs longer once in 20,000 splits.
@@ -45,11 +45,11 @@ pub struct Votes {
     pub finality: Finality,
 }
 
-/// What happened in one split. The second side is the smaller one.
+/// What happened in one split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sample {
     /// The epoch in which each side's payment became final there.
-    final_after: [Option<u32>; 2],
+    final_after: Sides<Option<u32>>,
     /// Two blocks became final, and neither extends the other.
     undone: bool,
     /// In the end all have the same final chain, with a payment in it.
@@ -57,6 +57,54 @@ pub struct Sample {
     /// Traitors whose own votes prove their lie, and honest validators who look the same.
     convicted: usize,
     wrongly_convicted: usize,
+}
+
+impl Sample {
+    fn is_final_on(&self, side: Side) -> bool {
+        self.final_after[side].is_some()
+    }
+
+    /// A side without a quorum made no payment final.
+    fn is_silent_without_quorum(&self, stake: Stake) -> bool {
+        Side::BOTH.into_iter().all(|side| stake.has_quorum(side) || !self.is_final_on(side))
+    }
+
+    /// With two quorums, two final payments count as undone. Otherwise all validators agree in the end.
+    fn ends_as_predicted(&self, stake: Stake) -> bool {
+        if stake.has_two_quorums() {
+            let both_are_final = self.is_final_on(Side::Larger) && self.is_final_on(Side::Smaller);
+            self.undone || !both_are_final
+        } else {
+            self.agree
+        }
+    }
+}
+
+/// How a split divides the stake.
+#[derive(Clone, Copy)]
+struct Stake {
+    /// A traitor's stake votes on both sides.
+    voting: Sides<u32>,
+    total: u32,
+}
+
+impl Stake {
+    fn has_quorum(self, side: Side) -> bool {
+        is_quorum(self.voting[side], self.total)
+    }
+
+    fn has_two_quorums(self) -> bool {
+        self.has_quorum(Side::Larger) && self.has_quorum(Side::Smaller)
+    }
+
+    fn richer_side(self) -> Side {
+        if self.voting.smaller > self.voting.larger { Side::Smaller } else { Side::Larger }
+    }
+
+    /// The share of epochs in which a side notarises a block: it needs a quorum, and must hear the leader.
+    fn share_notarised(self, side: Side) -> f64 {
+        if self.has_quorum(side) { f64::from(self.voting[side]) / f64::from(self.total) } else { 0.0 }
+    }
 }
 
 impl Lab for Votes {
@@ -76,52 +124,54 @@ impl Lab for Votes {
 
     fn experiment(&self, minority: &usize, run: Run) -> Sample {
         let mut network = Network::new(self, *minority, run.random());
-        let mut final_after = [None; 2];
+
+        let mut final_after = Sides { larger: None, smaller: None };
         for epoch in 1..=SPLIT_EPOCHS {
             let is_late = self.late > 0.0 && happens(self.late, &mut network.random);
             network.run_epoch(epoch, is_late);
-            for (side, after) in final_after.iter_mut().enumerate() {
-                *after = after.or(network.has_final_payment(side).then_some(epoch));
+            for side in Side::BOTH {
+                if network.has_final_payment(side) {
+                    final_after[side].get_or_insert(epoch);
+                }
             }
         }
+
         network.heal();
-        (1..=HEALED_EPOCHS).for_each(|epoch| network.run_epoch(SPLIT_EPOCHS + epoch, false));
+        for epoch in 1..=HEALED_EPOCHS {
+            network.run_epoch(SPLIT_EPOCHS + epoch, false);
+        }
+
         let liars = network.liars();
         let convicted = liars.iter().filter(|voter| **voter < self.traitors).count();
-        let (undone, agree) = (network.has_two_histories(), network.agrees());
-        Sample { final_after, undone, agree, convicted, wrongly_convicted: liars.len() - convicted }
+        Sample {
+            final_after,
+            undone: network.has_two_histories(),
+            agree: network.agrees(),
+            convicted,
+            wrongly_convicted: liars.len() - convicted,
+        }
     }
 
     fn row(&self, minority: &usize, samples: &[Sample]) -> Row {
-        let (stakes, all) = self.stake_of_sides(*minority);
-        let quorums = stakes.map(|stake| is_quorum(stake, all));
-        let answered = [0, 1].map(|side| Share::over(samples, |sample| sample.final_after[side].is_some()));
-        let is_safe = self.finality == Finality::Streamlet || self.late == 0.0;
-        let is_sound = |sample: &Sample| {
-            let is_silent = |side: usize| quorums[side] || sample.final_after[side].is_none();
-            let both_final = sample.final_after.iter().all(Option::is_some);
-            let ends_well = if quorums == [true; 2] {
-                sample.undone || !both_final
-            } else {
-                !(is_safe && sample.undone) && sample.agree
-            };
-            is_silent(0) && is_silent(1) && ends_well && sample.wrongly_convicted == 0
-        };
-        let (at, is_sound) = (*minority as f64, samples.iter().all(is_sound));
-        let richer = usize::from(stakes[1] > stakes[0]);
-        let heard = if quorums[richer] { f64::from(stakes[richer]) / f64::from(all) } else { 0.0 };
-        let row = if let Some((theory, variance)) = self.epochs_to_finality(heard) {
-            let epochs = Estimate::over(samples, |sample| sample.final_after[richer].unwrap_or(SPLIT_EPOCHS).into());
-            let epochs = epochs.with_variance(variance);
-            Row::new(at, &epochs, theory, is_sound && epochs.allows(theory))
-        } else {
-            Row::exact(at, f64::INFINITY, f64::INFINITY, is_sound && answered[richer].hits == 0)
-        };
-        row.with([
-            ("larger_side_final", answered[0].value()),
-            ("smaller_side_final", answered[1].value()),
-            ("undone", Share::over(samples, |sample| sample.undone).value()),
-            ("traitors_convicted", Estimate::over(samples, |sample| sample.convicted as f64).mean),
+        let stake = self.divide_stake(*minority);
+        let epochs = self.compare_epochs(*minority, stake, samples);
+        let undone = Share::over(samples, |sample| sample.undone);
+
+        let is_silent_without_quorum = samples.iter().all(|sample| sample.is_silent_without_quorum(stake));
+        let may_be_undone = stake.has_two_quorums() || self.late_votes_meet_unsafe_rule();
+        let ends_as_predicted = samples.iter().all(|sample| sample.ends_as_predicted(stake));
+        let only_traitors_are_convicted = samples.iter().all(|sample| sample.wrongly_convicted == 0);
+        let pass = epochs.pass
+            && is_silent_without_quorum
+            && (undone.hits == 0 || may_be_undone)
+            && ends_as_predicted
+            && only_traitors_are_convicted;
+
+        Row { pass, ..epochs }.with([
+            ("larger_side_final", Share::over(samples, |sample| sample.is_final_on(Side::Larger)).value()),
+            ("smaller_side_final", Share::over(samples, |sample| sample.is_final_on(Side::Smaller)).value()),
+            ("undone", undone.value()),
+            ("traitors_convicted", mean_of(samples, |sample| sample.convicted as f64)),
         ])
     }
 
@@ -136,6 +186,24 @@ impl Lab for Votes {
 }
 
 impl Votes {
+    /// A row that judges only the epochs until a payment is final on the side with more stake.
+    fn compare_epochs(&self, minority: usize, stake: Stake, samples: &[Sample]) -> Row {
+        let side = stake.richer_side();
+
+        let Some((theory, variance)) = self.epochs_to_finality(stake.share_notarised(side)) else {
+            let is_never_final = samples.iter().all(|sample| !sample.is_final_on(side));
+            return Row::exact(minority as f64, f64::INFINITY, f64::INFINITY, is_never_final);
+        };
+
+        let epochs = Estimate::over(samples, |sample| sample.final_after[side].unwrap_or(SPLIT_EPOCHS).into());
+        let epochs = epochs.with_variance(variance);
+        Row::new(minority as f64, &epochs, theory, epochs.allows(theory))
+    }
+
+    fn late_votes_meet_unsafe_rule(&self) -> bool {
+        self.late != 0.0 && self.finality == Finality::Notarised
+    }
+
     /// The mean and the variance of the epochs until a payment is final, on a side that hears this share of the leaders.
     /// A wait that outlasts the split counts as the whole split. `None` if no payment ever becomes final.
     pub fn epochs_to_finality(&self, heard: f64) -> Option<(f64, f64)> {
@@ -168,24 +236,35 @@ impl Votes {
     }
 
     /// Who votes, and on which side. The first validators are the traitors, and the last ones the smaller side.
-    fn seats(&self, minority: usize) -> impl Iterator<Item = (usize, usize)> {
+    fn seats(&self, minority: usize) -> Vec<Seat> {
+        let majority = HOSTS - minority;
         let twins = if minority == 0 { 0 } else { self.traitors };
-        let all = (0..HOSTS).map(move |voter| (voter, usize::from(voter >= HOSTS - minority)));
-        all.chain((0..twins).map(|voter| (voter, 1)))
+
+        let larger = (0..majority).map(|voter| self.seat(voter, Side::Larger));
+        let smaller = (majority..HOSTS).chain(0..twins).map(|voter| self.seat(voter, Side::Smaller));
+        larger.chain(smaller).collect()
     }
 
-    /// The stake that votes on each side, and all stake.
-    fn stake_of_sides(&self, minority: usize) -> ([u32; 2], u32) {
-        let (stakes, mut sides) = (self.stakes(minority), [0; 2]);
-        self.seats(minority).for_each(|(voter, side)| sides[side] += stakes[voter]);
-        (sides, stakes.iter().sum())
+    fn seat(&self, voter: usize, side: Side) -> Seat {
+        Seat { voter, side, validator: Validator::new(self.finality) }
+    }
+
+    fn divide_stake(&self, minority: usize) -> Stake {
+        let stakes = self.stakes(minority);
+
+        let mut voting = Sides { larger: 0, smaller: 0 };
+        for seat in self.seats(minority) {
+            voting[seat.side] += stakes[seat.voter];
+        }
+
+        Stake { voting, total: stakes.iter().sum() }
     }
 }
 
 /// A validator, or one of a traitor's two copies.
 struct Seat {
     voter: usize,
-    side: usize,
+    side: Side,
     validator: Validator,
 }
 
@@ -214,10 +293,7 @@ struct Network {
 impl Network {
     fn new(lab: &Votes, minority: usize, random: Random) -> Network {
         Network {
-            seats: lab
-                .seats(minority)
-                .map(|(voter, side)| Seat { voter, side, validator: Validator::new(lab.finality) })
-                .collect(),
+            seats: lab.seats(minority),
             stakes: lab.stakes(minority),
             blocks: Blocks::default(),
             random,
@@ -242,7 +318,9 @@ impl Network {
         for seat in 0..self.seats.len() {
             let Seat { voter, side, validator } = &self.seats[seat];
             if *voter == leader {
-                let proposal = validator.propose(&mut self.blocks, epoch, *side);
+                // Each side has its own payment of the coin.
+                let payment = *side as usize;
+                let proposal = validator.propose(&mut self.blocks, epoch, payment);
                 self.send(seat, Message::Proposal(proposal));
             }
         }
@@ -292,7 +370,7 @@ impl Network {
         self.seats.truncate(HOSTS);
     }
 
-    fn has_final_payment(&self, side: usize) -> bool {
+    fn has_final_payment(&self, side: Side) -> bool {
         let mut seats = self.seats.iter().filter(|seat| seat.side == side);
         seats.any(|seat| self.blocks.payment_in(seat.validator.last_final).is_some())
     }
