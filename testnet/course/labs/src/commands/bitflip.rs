@@ -26,7 +26,7 @@ use tally_sim::testing;
 
 use super::measure::{MeasureArgs, on_all_cores};
 use super::real::{Ended, LIMIT, RealNode, catch_ctrl_c, known_address, refused, run_offline, wait};
-use crate::lab::{Effort, Run};
+use crate::lab::{Effort, LabReport, Run};
 use crate::simulated::bitflip::Bitflip;
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -62,26 +62,30 @@ pub(super) fn run(args: &BitflipArgs) -> Result<(), Error> {
     if let Some(node) = node {
         catch_ctrl_c()?;
         let outcomes = damage(&node, measure.seed, *flips as usize, measure.output.json)?;
-        let count = |outcome| outcomes.iter().filter(|other| **other == outcome).count();
-        let wrong =
-            outcomes.iter().filter_map(|outcome| if let Judgement::Wrong(what) = outcome { Some(what) } else { None });
-        let wrong: Vec<&String> = wrong.collect();
-        let counts = [
-            ("store_flips", outcomes.len()),
-            ("store_harmless", count(Judgement::Harmless)),
-            ("store_found_and_repaired", count(Judgement::Repaired)),
-            ("store_found_and_refused", count(Judgement::Refused)),
-            ("store_wrong_answers", wrong.len()),
-        ];
-        report.figures.extend(counts.map(|(name, count)| (name, count as f64)));
-        report.rule = "theory not refuted with 99.9 % (binomial, over independent damage), no message given out that nobody sent, nodes agree in the end, no wrong answer from a damaged store";
-        // The last row is the main result, so it also depends on the stores.
-        if let Some(row) = report.rows.last_mut() {
-            row.pass &= wrong.is_empty();
+        add_stores(&mut report, &outcomes);
+        for wrong in outcomes.iter().filter_map(Judgement::wrong_answer) {
+            say(&format!("wrong: {wrong}"));
         }
-        wrong.iter().for_each(|wrong| say(&format!("wrong: {wrong}")));
     }
     measure.output.finish(&report)
+}
+
+/// Adds the damaged stores to the figures, the rule and the verdict.
+fn add_stores(report: &mut LabReport, outcomes: &[Judgement]) {
+    let wrong_answers = outcomes.iter().filter_map(Judgement::wrong_answer).count();
+    report.figures.extend([
+        ("store_flips", outcomes.len() as f64),
+        ("store_harmless", Judgement::Harmless.count_in(outcomes) as f64),
+        ("store_found_and_repaired", Judgement::Repaired.count_in(outcomes) as f64),
+        ("store_found_and_refused", Judgement::Refused.count_in(outcomes) as f64),
+        ("store_wrong_answers", wrong_answers as f64),
+    ]);
+
+    report.rule = "theory not refuted with 99.9 % (binomial, over independent damage), no message given out that nobody sent, nodes agree in the end, no wrong answer from a damaged store";
+    // The last row is the main result, so it also depends on the stores.
+    if let Some(row) = report.rows.last_mut() {
+        row.pass &= wrong_answers == 0;
+    }
 }
 
 /// The parts of a data directory that make up the store. The others are the node's identity and lists of peers.
@@ -98,6 +102,16 @@ enum Judgement {
     Refused,
     /// An answer is wrong, or a program crashed.
     Wrong(String),
+}
+
+impl Judgement {
+    fn wrong_answer(&self) -> Option<&str> {
+        if let Judgement::Wrong(what) = self { Some(what) } else { None }
+    }
+
+    fn count_in(&self, outcomes: &[Judgement]) -> usize {
+        outcomes.iter().filter(|outcome| *outcome == self).count()
+    }
 }
 
 struct Laboratory<'a> {

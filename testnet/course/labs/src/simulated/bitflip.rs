@@ -62,6 +62,13 @@ pub struct Sample {
     agree: bool,
 }
 
+impl Sample {
+    /// The damaged payloads that a checksum of this many bits lets through.
+    fn undetected(&self, bits: u32) -> usize {
+        self.unchanged_bits.range(bits..).map(|(_, count)| count).sum()
+    }
+}
+
 impl Lab for Bitflip {
     type Point = u32;
     type Sample = Sample;
@@ -89,14 +96,16 @@ impl Lab for Bitflip {
     }
 
     fn row(&self, bits: &u32, samples: &[Sample]) -> Row {
-        let undetected = |sample: &Sample| sample.unchanged_bits.range(*bits..).map(|(_, count)| count).sum::<usize>();
-        let hits = samples.iter().map(undetected).sum();
-        let share = Share { hits, trials: self.trials * samples.len() };
+        let undetected = Share::total(samples, |sample| Share { hits: sample.undetected(*bits), trials: self.trials });
         let theory = 0.5_f64.powi(bits.cast_signed());
-        let is_sound = |sample: &Sample| sample.wrong == 0 && sample.found == sample.singles && sample.agree;
-        let pass = share.is_credible(theory) && samples.iter().all(is_sound);
-        Row::new(f64::from(*bits), &share, theory, pass)
-            .with([("undetected", hits as f64), ("expected", theory * share.trials as f64)])
+
+        let no_wrong_message = samples.iter().all(|sample| sample.wrong == 0);
+        let every_single_flip_is_found = samples.iter().all(|sample| sample.found == sample.singles);
+        let nodes_agree = samples.iter().all(|sample| sample.agree);
+        let pass = undetected.is_credible(theory) && no_wrong_message && every_single_flip_is_found && nodes_agree;
+
+        Row::new(f64::from(*bits), &undetected, theory, pass)
+            .with([("undetected", undetected.hits as f64), ("expected", theory * undetected.trials as f64)])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {

@@ -28,7 +28,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, mean_of, whole};
 
 /// Bytes for transactions in a block.
 const ROOM: usize = MAX_BLOCK_SIZE - RESERVED_SIZE;
@@ -57,16 +57,35 @@ pub struct Traded {
     included: usize,
     /// The lowest bid of the block.
     clearing: f64,
+    children: Children,
+    /// Of a transaction and its child.
+    replacement: Replacement,
+    /// By a transaction twice as large as the one that it replaces.
+    larger_replacement: Replacement,
+    packing: Packing,
+}
+
+/// What became of two bids that are too low, after each got a child.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Children {
     /// Whether the parent whose child pays enough is in the block.
     brought_in: bool,
     /// Whether the parent whose child does not pay enough is left out.
     left_out: bool,
-    /// The least fee that replaces a transaction and its child, and what it should be.
-    replacement: (u64, u64),
-    /// The same for a transaction twice as large as the one that it replaces.
-    larger: (u64, u64),
-    /// The fees of the packed block as a share of the best possible, and the least that it should be.
-    packed: (f64, f64),
+}
+
+/// The least fee for which the mempool replaces a transaction, and what it should be.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Replacement {
+    fee: u64,
+    theory: u64,
+}
+
+/// The fees of a packed block as a share of the best possible, and the least that it should be.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Packing {
+    share: f64,
+    at_least: f64,
 }
 
 /// The mean of the lowest of the `included` highest of `bids` uniform numbers.
@@ -114,24 +133,27 @@ impl Lab for Fees {
     }
 
     fn row(&self, load: &f64, samples: &[Option<Traded>]) -> Row {
-        let traded: Vec<Traded> = samples.iter().flatten().copied().collect();
-        let mean = |figure: &dyn Fn(&Traded) -> f64| Estimate::over(&traded, figure).mean;
-        let clearing = Estimate::over(&traded, |pool| pool.clearing);
-        let theory = mean(&|pool| clearing_price(pool.bids, pool.included));
-        let is_sound = traded.len() == samples.len() && traded.iter().all(Traded::matches_theory);
-        Row::new(*load, &clearing, theory, is_sound && clearing.allows(theory)).with([
+        let pools: Vec<Traded> = samples.iter().flatten().copied().collect();
+        let clearing = Estimate::over(&pools, |pool| pool.clearing);
+        let theory = mean_of(&pools, |pool| clearing_price(pool.bids, pool.included));
+
+        let nothing_valid_is_refused = samples.iter().all(Option::is_some);
+        let every_pool_matches_theory = pools.iter().all(Traded::matches_theory);
+        let pass = clearing.allows(theory) && nothing_valid_is_refused && every_pool_matches_theory;
+
+        Row::new(*load, &clearing, theory, pass).with([
             ("1_minus_1_over_load", 1.0 - 1.0 / load),
-            ("bids", mean(&|pool| pool.bids as f64)),
-            ("included", mean(&|pool| pool.included as f64)),
-            ("replacement_fee", mean(&|pool| pool.replacement.0 as f64)),
-            ("replacement_fee_theory", mean(&|pool| pool.replacement.1 as f64)),
-            ("larger_replacement_fee", mean(&|pool| pool.larger.0 as f64)),
-            ("larger_replacement_fee_theory", mean(&|pool| pool.larger.1 as f64)),
-            ("parents_brought_in", mean(&|pool| f64::from(u8::from(pool.brought_in)))),
-            ("parents_left_out", mean(&|pool| f64::from(u8::from(pool.left_out)))),
-            ("packed_mean", mean(&|pool| pool.packed.0)),
-            ("packed_worst", traded.iter().fold(1.0, |worst: f64, pool| worst.min(pool.packed.0))),
-            ("packed_at_least", mean(&|pool| pool.packed.1)),
+            ("bids", mean_of(&pools, |pool| pool.bids as f64)),
+            ("included", mean_of(&pools, |pool| pool.included as f64)),
+            ("replacement_fee", mean_of(&pools, |pool| pool.replacement.fee as f64)),
+            ("replacement_fee_theory", mean_of(&pools, |pool| pool.replacement.theory as f64)),
+            ("larger_replacement_fee", mean_of(&pools, |pool| pool.larger_replacement.fee as f64)),
+            ("larger_replacement_fee_theory", mean_of(&pools, |pool| pool.larger_replacement.theory as f64)),
+            ("parents_brought_in", mean_of(&pools, |pool| f64::from(pool.children.brought_in))),
+            ("parents_left_out", mean_of(&pools, |pool| f64::from(pool.children.left_out))),
+            ("packed_mean", mean_of(&pools, |pool| pool.packing.share)),
+            ("packed_worst", pools.iter().map(|pool| pool.packing.share).fold(1.0, f64::min)),
+            ("packed_at_least", mean_of(&pools, |pool| pool.packing.at_least)),
         ])
     }
 
@@ -151,12 +173,14 @@ impl Lab for Fees {
 impl Traded {
     /// Everything that does not depend on chance.
     fn matches_theory(&self) -> bool {
-        let (packed, at_least) = self.packed;
-        self.brought_in
-            && self.left_out
-            && self.replacement.0 == self.replacement.1
-            && self.larger.0 == self.larger.1
-            && (at_least..=1.0).contains(&packed)
+        let Traded { replacement, larger_replacement, children, packing, .. } = self;
+
+        let replacements_fit =
+            replacement.fee == replacement.theory && larger_replacement.fee == larger_replacement.theory;
+        let children_fit = children.brought_in && children.left_out;
+        let packing_fits = (packing.at_least..=1.0).contains(&packing.share);
+
+        replacements_fit && children_fit && packing_fits
     }
 }
 
@@ -173,28 +197,27 @@ fn trade(load: f64, random: &mut Random) -> Option<Traded> {
     let included = template.transactions.len();
     let lowest = template.transactions.iter().map(|transaction| transaction.fee.to_notches()).min()?;
     bids.sort_by_key(|bid| std::cmp::Reverse(bid.fee));
-    let (brought_in, left_out, family) = try_children(&mut market, &bids, included, random)?;
+    let (children, family) = try_children(&mut market, &bids, included, random)?;
     let best = bids.first()?;
     Some(Traded {
         bids: bids.len(),
         included,
         clearing: (lowest as f64 / size_of(OUTPUTS) as f64 - BASE_RATE) / RATE_RANGE,
-        brought_in,
-        left_out,
+        children,
         replacement: try_replacement(&market, &family, OUTPUTS)?,
-        larger: try_replacement(&market, &[*best], 2 * OUTPUTS)?,
-        packed: pack(random)?,
+        larger_replacement: try_replacement(&market, &[*best], 2 * OUTPUTS)?,
+        packing: pack(random)?,
     })
 }
 
 /// Gives two bids that are too low a child each: one that pays enough for both, and one that does not quite. Returns
-/// whether the first is in and the second out, and the first with its child.
+/// the result, and the first bid with its child.
 fn try_children(
     market: &mut Market,
     bids: &[Bid],
     included: usize,
     random: &mut Random,
-) -> Option<(bool, bool, [Bid; 2])> {
+) -> Option<(Children, [Bid; 2])> {
     let too_low = bids.get(included + MARGIN + 1..).filter(|bids| bids.len() > 1)?;
     let first = random.index(too_low.len());
     let second = (first + 1 + random.index(too_low.len() - 1)) % too_low.len();
@@ -204,24 +227,26 @@ fn try_children(
     let too_little = 2 * bids.get(included + MARGIN)?.fee - 2 - lost.fee;
     let child = market.bid(saved.change, OUTPUTS, enough)?;
     let poor_child = market.bid(lost.change, OUTPUTS, too_little)?;
+
     let template = market.template();
-    let is_in = |bid: &Bid| template.transactions.iter().any(|transaction| transaction.txid == bid.txid);
-    Some((is_in(&saved) && is_in(&child), !is_in(&lost) && !is_in(&poor_child), [saved, child]))
+    let children = Children {
+        brought_in: saved.is_in(&template) && child.is_in(&template),
+        left_out: !lost.is_in(&template) && !poor_child.is_in(&template),
+    };
+    Some((children, [saved, child]))
 }
 
-/// The least fee with which a transaction of this many outputs replaces the first of a family and so all of it, and
-/// what it should be.
-fn try_replacement(market: &Market, family: &[Bid], outputs: u64) -> Option<(u64, u64)> {
+/// The least fee with which a transaction of this many outputs replaces the first of a family and so all of it.
+fn try_replacement(market: &Market, family: &[Bid], outputs: u64) -> Option<Replacement> {
     let first = family.first()?;
     let most = first.spent.1.value.to_notches() / 2;
     let (fee, size) = market.least_replacement(&first.spent, outputs, most)?;
     let fees: u64 = family.iter().map(|bid| bid.fee).sum();
-    Some((fee, least_fee(fees, (first.fee, first.size), size)))
+    Some(Replacement { fee, theory: least_fee(fees, (first.fee, first.size), size) })
 }
 
-/// Packs a pool of large transactions in chains of two. Returns the template's fees as a share of the best possible,
-/// and the least that it should be.
-fn pack(random: &mut Random) -> Option<(f64, f64)> {
+/// Packs a pool of large transactions in chains of two.
+fn pack(random: &mut Random) -> Option<Packing> {
     // With the usual limit two such transactions could not depend on each other, and with smaller ones packing would be
     // easy.
     let mut market = Market::new(RelayPolicy { max_cluster_size: MAX_BLOCK_SIZE, ..RelayPolicy::default() });
@@ -235,7 +260,7 @@ fn pack(random: &mut Random) -> Option<(f64, f64)> {
     let best = best_fees(&chains, ROOM);
     let largest = chains.iter().map(|[_, (size, _)]| *size).max()?;
     let fees = market.template().fees().to_notches();
-    Some((fees as f64 / best as f64, 1.0 - largest as f64 / ROOM as f64))
+    Some(Packing { share: fees as f64 / best as f64, at_least: 1.0 - largest as f64 / ROOM as f64 })
 }
 
 fn large_bid(market: &mut Market, coin: Coin, random: &mut Random) -> Option<Bid> {
@@ -283,6 +308,12 @@ struct Bid {
     spent: Coin,
     /// Its first output, for a child.
     change: Coin,
+}
+
+impl Bid {
+    fn is_in(&self, template: &BlockTemplate) -> bool {
+        template.transactions.iter().any(|transaction| transaction.txid == self.txid)
+    }
 }
 
 impl Market {

@@ -69,12 +69,31 @@ struct Recovery {
     worst: f64,
 }
 
+impl Recovery {
+    fn is_close_to(&self, theory: &Recovery, spacing_seconds: f64) -> bool {
+        is_close(self.seconds, theory.seconds, TOLERANCE_SPACINGS * spacing_seconds)
+            && is_close(self.blocks, theory.blocks, TOLERANCE_SPACINGS)
+            && is_close(self.worst, theory.worst, 0.0)
+    }
+}
+
 /// What a hopping pool does to a chain, and earns.
 struct Hopping {
     /// The mean spacing, in units of the one wanted.
     spacing: f64,
     /// What a hash of the pool earns, compared with one of the others.
     gain: f64,
+}
+
+impl Hopping {
+    fn is_close_to(&self, theory: &Hopping) -> bool {
+        is_close(self.spacing, theory.spacing, 0.0) && is_close(self.gain, theory.gain, 0.0)
+    }
+
+    /// Whether the spacing stays right, and a hash earns the same for all except for this step of the difficulty.
+    fn gains_nothing_beyond(&self, step: f64) -> bool {
+        is_close(self.spacing, 1.0, 0.0) && is_close(self.gain, 1.0, TOLERANCE + step)
+    }
 }
 
 /// The formulas above.
@@ -85,6 +104,12 @@ impl Retarget {
         let difficulty = factor - (factor - 1.0) * (-seconds / half_life).exp2();
         let blocks = (seconds + half_life * difficulty.log2()) / self.seconds();
         Recovery { seconds, blocks, worst: (1.0 / factor).max(1.0) }
+    }
+
+    /// A block's step of the difficulty, which is all that a hopping pool can use with ASERT.
+    fn asert_step(&self, factor: f64) -> f64 {
+        let jump = factor.max(1.0 / factor);
+        (jump.sqrt() - 1.0) * core::f64::consts::LN_2 * self.seconds() / self.half_life()
     }
 
     fn hopping_theory(factor: f64) -> Hopping {
@@ -116,26 +141,26 @@ impl Lab for Retarget {
 
     fn row(&self, factor: &f64, samples: &[f64]) -> Row {
         let factor = *factor;
-        let (ahead, theory) = (Estimate::of(samples), factor.log2());
-        let (asert, window) = (self.after_step(self.asert(), factor), self.after_step(self.window(), factor));
-        let recovery = self.recovery_theory(factor);
-        let recovers = is_close(asert.seconds, recovery.seconds, TOLERANCE_SPACINGS * self.seconds())
-            && is_close(asert.blocks, recovery.blocks, TOLERANCE_SPACINGS)
-            && is_close(asert.worst, recovery.worst, 0.0);
-        let (hop_asert, hop_window) = (self.hop(self.asert(), factor), self.hop(self.window(), factor));
-        let hopping = Self::hopping_theory(factor);
-        // A block's step of the difficulty, which is all that a hopping pool can use with ASERT.
-        let step =
-            (factor.max(1.0 / factor).sqrt() - 1.0) * core::f64::consts::LN_2 * self.seconds() / self.half_life();
-        let hops = is_close(hop_asert.spacing, 1.0, 0.0)
-            && is_close(hop_asert.gain, 1.0, TOLERANCE + step)
-            && is_close(hop_window.spacing, hopping.spacing, 0.0)
-            && is_close(hop_window.gain, hopping.gain, 0.0);
-        Row::new(factor, &ahead, theory, ahead.allows(theory) && recovers && hops).with([
+        let ahead = Estimate::of(samples);
+        let theory = factor.log2();
+
+        let asert = self.after_step(self.asert(), factor);
+        let asert_theory = self.recovery_theory(factor);
+        let window = self.after_step(self.window(), factor);
+
+        let hop_asert = self.hop(self.asert(), factor);
+        let hop_window = self.hop(self.window(), factor);
+        let hop_window_theory = Self::hopping_theory(factor);
+
+        let recovery_fits = asert.is_close_to(&asert_theory, self.seconds());
+        let hopping_fits =
+            hop_asert.gains_nothing_beyond(self.asert_step(factor)) && hop_window.is_close_to(&hop_window_theory);
+
+        Row::new(factor, &ahead, theory, ahead.allows(theory) && recovery_fits && hopping_fits).with([
             ("asert_hours", asert.seconds / SECONDS_PER_HOUR),
-            ("asert_hours_theory", recovery.seconds / SECONDS_PER_HOUR),
+            ("asert_hours_theory", asert_theory.seconds / SECONDS_PER_HOUR),
             ("asert_blocks", asert.blocks),
-            ("asert_blocks_theory", recovery.blocks),
+            ("asert_blocks_theory", asert_theory.blocks),
             ("asert_worst_interval", asert.worst),
             ("window_hours", window.seconds / SECONDS_PER_HOUR),
             ("window_blocks", window.blocks),
@@ -143,9 +168,9 @@ impl Lab for Retarget {
             ("hop_asert_spacing", hop_asert.spacing),
             ("hop_asert_gain", hop_asert.gain),
             ("hop_window_spacing", hop_window.spacing),
-            ("hop_window_spacing_theory", hopping.spacing),
+            ("hop_window_spacing_theory", hop_window_theory.spacing),
             ("hop_window_gain", hop_window.gain),
-            ("hop_window_gain_theory", hopping.gain),
+            ("hop_window_gain_theory", hop_window_theory.gain),
         ])
     }
 

@@ -59,11 +59,14 @@ pub enum Kind {
 
 impl Kind {
     pub const ALL: [Kind; 5] = [Kind::None, Kind::Cone, Kind::Address, Kind::Port, Kind::Symmetric];
+
+    /// The kinds that can connect to every other kind.
+    const LENIENT: [Kind; 3] = [Kind::None, Kind::Cone, Kind::Address];
 }
 
 #[derive(Clone, Copy, Debug)]
 pub struct Routers {
-    /// Port-restricted routers, in percent. The first three kinds share evenly what is left.
+    /// Port-restricted routers, in percent. The lenient kinds share evenly what is left.
     pub port_percent: u32,
 }
 
@@ -113,20 +116,23 @@ impl Lab for Routers {
         let kinds = [(); 2].map(|()| match random.below(100) {
             drawn if drawn < u64::from(*percent) => Kind::Symmetric,
             drawn if drawn < u64::from(percent + self.port_percent) => Kind::Port,
-            _ => Kind::ALL[random.index(3)],
+            _ => Kind::LENIENT[random.index(Kind::LENIENT.len())],
         });
         call(kinds, &mut random)
     }
 
     fn row(&self, percent: &u32, calls: &[HolePunch]) -> Row {
         let share = f64::from(*percent) / 100.0;
-        let (through, theory) = (Share::over(calls, |call| call.result.is_ok()), self.theory(share));
+        let through = Share::over(calls, |call| call.result.is_ok());
+        let theory = self.theory(share);
         let times: Vec<f64> = calls.iter().filter(|call| call.result.is_ok()).map(|call| call.millis as f64).collect();
-        Row::new(share, &through, theory, through.is_credible(theory) && calls.iter().all(HolePunch::is_as_predicted))
-            .with([
-                ("one_sided", Share::over(calls, |call| call.was_open).value()),
-                ("call_ms", if times.is_empty() { 0.0 } else { Estimate::of(&times).mean }),
-            ])
+
+        let every_call_ends_as_predicted = calls.iter().all(HolePunch::is_as_predicted);
+
+        Row::new(share, &through, theory, through.is_credible(theory) && every_call_ends_as_predicted).with([
+            ("one_sided", Share::over(calls, |call| call.was_open).value()),
+            ("call_ms", if times.is_empty() { 0.0 } else { Estimate::of(&times).mean }),
+        ])
     }
 
     fn series(&self, rows: &[Row], _: &[HolePunch]) -> Vec<Series> {
@@ -149,7 +155,8 @@ impl Lab for Routers {
 
 /// Lets a home behind the first kind of router call one behind the second.
 pub fn call(kinds: [Kind; 2], random: &mut Random) -> HolePunch {
-    let hosts = [(MEETING_POINT, Kind::None), (CALLER, kinds[0]), (CALLED, kinds[1])];
+    let [caller_kind, called_kind] = kinds;
+    let hosts = [(MEETING_POINT, Kind::None), (CALLER, caller_kind), (CALLED, called_kind)];
     let hosts = hosts.map(|(number, kind)| Host::new(number, kind, random));
     let mut net = Internet { hosts, now: VirtualTime::ZERO, packets: EventQueue::default(), talks: 0, found: None };
     let meeting_point = SocketAddr::new(net.hosts[MEETING_POINT].router.ip, PORT);

@@ -29,7 +29,7 @@ use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, Ou
 use tally_primitives::units::{Amount, Height};
 use tally_sim::events::random_hash;
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series};
+use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, mean_of};
 
 /// The most transactions that fit into a block here.
 pub const MAX_TRANSACTIONS: u32 = 4_500;
@@ -103,35 +103,40 @@ impl Lab for Spv {
 
     fn row(&self, transactions: &u32, samples: &[Shown]) -> Row {
         let theory = rows_above(*transactions);
-        let sum = |figure: fn(&Shown) -> usize| samples.iter().map(figure).sum::<usize>() as f64;
-        let mean = |figure: fn(&Shown) -> usize| Estimate::over(samples, |sample| figure(sample) as f64).mean;
         let fewest = samples.iter().map(|sample| sample.fewest_hashes).min().unwrap_or(0);
         let most = samples.iter().map(|sample| sample.most_hashes).max().unwrap_or(0);
-        let (proof_bytes, block_bytes) = (mean(|sample| sample.proof_bytes), mean(|sample| sample.block_bytes));
+        let proof_bytes = mean_of(samples, |sample| sample.proof_bytes as f64);
         let proof_bytes_theory = PROOF_BYTES + HASH_BYTES * f64::from(theory);
-        let (headers, payments) = (f64::from(self.headers), f64::from(self.payments));
-        let light = headers * Header::SIZE as f64 + payments * (mean(|sample| sample.payment_bytes) + proof_bytes);
-        let full = headers * block_bytes;
-        let is_exact = fewest == most && most == theory as usize && (proof_bytes - proof_bytes_theory).abs() < 1e-9;
-        Row {
-            at: f64::from(*transactions),
-            name: None,
-            measured: most as f64,
-            theory: f64::from(theory),
-            interval: (fewest as f64, most as f64),
-            pass: is_exact && samples.iter().all(Shown::is_sound),
-            more: vec![
-                ("proof_bytes", proof_bytes),
-                ("proof_bytes_theory", proof_bytes_theory),
-                ("block_bytes", block_bytes),
-                ("forgeries", sum(|sample| sample.forgeries)),
-                ("forgeries_accepted", sum(|sample| sample.forgeries_accepted)),
-                ("bare_inner_hashes_accepted", sum(|sample| sample.inner_accepted)),
-                ("light_bytes", light),
-                ("full_bytes", full),
-                ("light_share", light / full),
-            ],
-        }
+
+        let forgeries: usize = samples.iter().map(|sample| sample.forgeries).sum();
+        let forgeries_accepted: usize = samples.iter().map(|sample| sample.forgeries_accepted).sum();
+        let inner_accepted: usize = samples.iter().map(|sample| sample.inner_accepted).sum();
+
+        let every_proof_is_exact =
+            fewest == most && most == theory as usize && (proof_bytes - proof_bytes_theory).abs() < 1e-9;
+        let every_proof_is_accepted = samples.iter().all(|sample| sample.accepted == sample.proofs);
+        let every_bare_inner_hash_passes = samples.iter().all(|sample| sample.inner_accepted == sample.inner);
+        let pass =
+            every_proof_is_exact && every_proof_is_accepted && forgeries_accepted == 0 && every_bare_inner_hash_passes;
+
+        let payment_bytes = mean_of(samples, |sample| sample.payment_bytes as f64);
+        let block_bytes = mean_of(samples, |sample| sample.block_bytes as f64);
+        let headers = f64::from(self.headers);
+        let light_bytes = headers * Header::SIZE as f64 + f64::from(self.payments) * (payment_bytes + proof_bytes);
+        let full_bytes = headers * block_bytes;
+
+        let row = Row::exact(f64::from(*transactions), most as f64, f64::from(theory), pass);
+        Row { interval: (fewest as f64, most as f64), ..row }.with([
+            ("proof_bytes", proof_bytes),
+            ("proof_bytes_theory", proof_bytes_theory),
+            ("block_bytes", block_bytes),
+            ("forgeries", forgeries as f64),
+            ("forgeries_accepted", forgeries_accepted as f64),
+            ("bare_inner_hashes_accepted", inner_accepted as f64),
+            ("light_bytes", light_bytes),
+            ("full_bytes", full_bytes),
+            ("light_share", light_bytes / full_bytes),
+        ])
     }
 
     fn series(&self, rows: &[Row], _: &[Shown]) -> Vec<Series> {
@@ -163,11 +168,6 @@ impl Shown {
             fewest_hashes: usize::MAX,
             ..Shown::default()
         }
-    }
-
-    /// Whether the client accepted everything honest and no forgery. By its hash alone every inner node passes.
-    fn is_sound(&self) -> bool {
-        self.accepted == self.proofs && self.forgeries_accepted == 0 && self.inner_accepted == self.inner
     }
 
     /// Shows an honest proof.

@@ -43,7 +43,12 @@ pub struct Upgrade;
 pub struct Sample {
     /// Blocks from the start of the deployment to the first one under the new rule.
     blocks: u32,
-    /// Networks after the hard fork, by their nodes' tips.
+    hard_fork: HardFork,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct HardFork {
+    /// Networks afterwards, by their nodes' tips.
     networks: usize,
     /// Whether a payment that was made on one of them is confirmed on both.
     is_replayed: bool,
@@ -88,7 +93,7 @@ fn blocks_until_active(share: f64, run: Run) -> u32 {
 }
 
 /// Some nodes pay miners twice as much from one moment on. Then somebody pays on their chain.
-fn hard_fork(run: Run) -> (usize, bool) {
+fn hard_fork(run: Run) -> HardFork {
     let mut world = World::new(WorldConfig::new(run.seed, HOSTS, all_linked(HOSTS), Network::constant(DELAY_MS)));
     let step = |world: &mut World, miners: &[usize]| {
         for miner in miners {
@@ -117,7 +122,7 @@ fn hard_fork(run: Run) -> (usize, bool) {
     world.submit(0, payment);
     step(&mut world, &[0, HOSTS - 1]);
     let is_replayed = [0, HOSTS - 1].iter().all(|host| world.confirmations(*host, &txid) > 0);
-    (tips.len(), is_replayed)
+    HardFork { networks: tips.len(), is_replayed }
 }
 
 impl Lab for Upgrade {
@@ -135,23 +140,29 @@ impl Lab for Upgrade {
     };
 
     fn experiment(&self, percent: &u32, run: Run) -> Sample {
-        let (networks, is_replayed) = hard_fork(run);
-        Sample { blocks: blocks_until_active(f64::from(*percent) / 100.0, run), networks, is_replayed }
+        Sample { blocks: blocks_until_active(f64::from(*percent) / 100.0, run), hard_fork: hard_fork(run) }
     }
 
     fn row(&self, percent: &u32, samples: &[Sample]) -> Row {
+        let ready = f64::from(*percent) / 100.0;
         let blocks = Estimate::over(samples, |sample| f64::from(sample.blocks));
-        let theory = theory(f64::from(*percent) / 100.0);
-        let splits = samples.iter().filter(|sample| sample.networks == 2).count();
-        let replayed = samples.iter().filter(|sample| sample.is_replayed).count();
+
         // The last window of each chain decided, and those before it did not.
         let windows: u32 = samples.iter().map(|sample| sample.blocks / WINDOW - 1).sum();
-        let decided = Share { hits: samples.len(), trials: windows as usize };
-        let is_sound = splits == samples.len() && replayed == samples.len();
-        let passes = is_sound && decided.is_credible(decided_by_window(f64::from(*percent) / 100.0));
-        Row::new(f64::from(*percent), &blocks, theory, passes).with([
-            ("hard_forks", samples.len() as f64),
-            ("with_two_networks", splits as f64),
+        let deciding_windows = Share { hits: samples.len(), trials: windows as usize };
+
+        let hard_forks = samples.len();
+        let with_two_networks = samples.iter().filter(|sample| sample.hard_fork.networks == 2).count();
+        let replayed = samples.iter().filter(|sample| sample.hard_fork.is_replayed).count();
+
+        let windows_fit = deciding_windows.is_credible(decided_by_window(ready));
+        let every_fork_makes_two_networks = with_two_networks == hard_forks;
+        let every_payment_is_replayed = replayed == hard_forks;
+        let pass = windows_fit && every_fork_makes_two_networks && every_payment_is_replayed;
+
+        Row::new(f64::from(*percent), &blocks, theory(ready), pass).with([
+            ("hard_forks", hard_forks as f64),
+            ("with_two_networks", with_two_networks as f64),
             ("payments_replayed", replayed as f64),
         ])
     }

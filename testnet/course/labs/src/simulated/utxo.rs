@@ -22,7 +22,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 
-use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain};
+use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, mean_of};
 use crate::simulated::ledgers::{
     ACCOUNT_BYTES, Accounts, COIN_VALUE, Coins, Dependencies, PAYMENT_BYTES, keys, payments,
 };
@@ -45,8 +45,10 @@ pub struct Sample {
     bytes: usize,
     transactions: usize,
     coins_left: usize,
-    /// Both ledgers agreed after every block, and the number of coins is right.
-    is_sound: bool,
+    /// Both ledgers accepted every payment, and agreed after every block.
+    balances_agree: bool,
+    /// As many coins are left as the payments explain.
+    coins_add_up: bool,
 }
 
 /// The expected number of payments in a block's longest chain, and its variance.
@@ -126,23 +128,24 @@ impl Lab for Utxo {
     };
 
     fn experiment(&self, coins_each: &usize, run: Run) -> Sample {
-        // If a ledger refuses something valid, the sample is not sound and its row does not pass.
+        // If a ledger refuses something valid, the balances do not agree and the row does not pass.
         self.pay_on_both_ledgers(*coins_each, run).unwrap_or_default()
     }
 
     fn row(&self, coins: &usize, samples: &[Sample]) -> Row {
-        let mean = |figure: fn(&Sample) -> f64| Estimate::over(samples, figure).mean;
-        let path = Estimate::over(samples, |sample| f64::from(sample.coins.critical_path));
         let (theory, variance) = critical_path(self.people, self.payments, *coins);
-        let path = path.with_variance(variance);
-        Row::new(*coins as f64, &path, theory, path.allows(theory) && samples.iter().all(|sample| sample.is_sound))
-            .with([
-                ("waiting", mean(|sample| sample.coins.share())),
-                ("waiting_theory", waiting_share(self.people, self.payments, *coins)),
-                ("accounts_critical_path", mean(|sample| f64::from(sample.accounts.critical_path))),
-                ("accounts_waiting", mean(|sample| sample.accounts.share())),
-                ("coins_in_the_end", mean(|sample| sample.coins_left as f64)),
-            ])
+        let path = Estimate::over(samples, |sample| f64::from(sample.coins.critical_path)).with_variance(variance);
+
+        let balances_agree = samples.iter().all(|sample| sample.balances_agree);
+        let coins_add_up = samples.iter().all(|sample| sample.coins_add_up);
+
+        Row::new(*coins as f64, &path, theory, path.allows(theory) && balances_agree && coins_add_up).with([
+            ("waiting", mean_of(samples, |sample| sample.coins.share())),
+            ("waiting_theory", waiting_share(self.people, self.payments, *coins)),
+            ("accounts_critical_path", mean_of(samples, |sample| f64::from(sample.accounts.critical_path))),
+            ("accounts_waiting", mean_of(samples, |sample| sample.accounts.share())),
+            ("coins_in_the_end", mean_of(samples, |sample| sample.coins_left as f64)),
+        ])
     }
 
     fn series(&self, rows: &[Row], _: &[Sample]) -> Vec<Series> {
@@ -173,7 +176,7 @@ impl Utxo {
         let mut ledger = Coins::new(self.people, coins_each)?;
         let keys = keys(self.people);
         let mut accounts = Accounts::new(&keys, coins_each as u64 * COIN_VALUE, true);
-        let mut sample = Sample { is_sound: true, ..Sample::default() };
+        let mut sample = Sample { balances_agree: true, ..Sample::default() };
         // Each payment destroys one coin and creates two (what is paid, and the change), or one where nothing is left.
         let mut created = 0;
         for block in 0..BLOCKS {
@@ -181,7 +184,7 @@ impl Utxo {
             for payment in &payments {
                 ledger.pay(*payment)?;
                 let signed = accounts.sign(*payment, &keys[payment.from]);
-                sample.is_sound &= accounts.apply(&signed).is_ok();
+                sample.balances_agree &= accounts.apply(&signed).is_ok();
             }
             let transactions = ledger.confirm()?;
             sample.bytes += transactions.iter().map(|transaction| transaction.encoded_size()).sum::<usize>();
@@ -191,10 +194,10 @@ impl Utxo {
                 sample.coins = Dependencies::with_coins(&transactions);
                 sample.accounts = Dependencies::with_accounts(self.people, &payments);
             }
-            sample.is_sound &= ledger.balances() == accounts.balances();
+            sample.balances_agree &= ledger.balances() == accounts.balances();
         }
         sample.coins_left = ledger.count();
-        sample.is_sound &= sample.coins_left == self.people * coins_each + created;
+        sample.coins_add_up = sample.coins_left == self.people * coins_each + created;
         Some(sample)
     }
 }
