@@ -55,8 +55,8 @@ struct Watched {
     is_quick: bool,
     /// The theory's curve for a value of the setting, and others to compare it with.
     theory: fn(f64) -> Vec<Series>,
-    /// What one run finds with a value of the setting, at the place with this number.
-    sample: fn(f64, usize, Run) -> f64,
+    /// What one run finds with a value of the setting, at one of the places.
+    sample: fn(f64, f64, Run) -> f64,
 }
 
 impl Question {
@@ -101,9 +101,8 @@ fn watch_double_spend() -> Watched {
                 Series::line("Nakamoto 2008", places().map(|(z, x)| (x, nakamoto(share, z)))),
             ]
         },
-        sample: |share, place, run| {
-            // The places are the numbers of confirmations from 1.
-            let confirmations = u32::try_from(place + 1).unwrap_or(CONFIRMATIONS);
+        sample: |share, confirmations, run| {
+            let confirmations = rounded(confirmations);
             DoubleSpend { race: race(share), trials: RACES }.experiment(&confirmations, run).value()
         },
     }
@@ -117,7 +116,7 @@ fn watch_selfish() -> Watched {
         places: POOL_SHARES.to_vec(),
         is_quick: true,
         theory: |gamma| selfish::curves(gamma).into(),
-        sample: |gamma, place, run| Selfish { gamma, blocks: SELFISH_BLOCKS }.experiment(&POOL_SHARES[place], run),
+        sample: |gamma, share, run| Selfish { gamma, blocks: SELFISH_BLOCKS }.experiment(&share, run),
     }
 }
 
@@ -129,8 +128,9 @@ fn watch_latency() -> Watched {
         places: latency::DELAYS_PER_MILLE.map(x).to_vec(),
         is_quick: false,
         theory: |miners| latency::curves(whole(miners.round())).into(),
-        sample: |miners, place, run| {
-            latency::lost(whole(miners.round()), latency::DELAYS_PER_MILLE[place], LATENCY_BLOCKS, run.seed)
+        sample: |miners, ratio, run| {
+            let delay_per_mille = rounded(ratio * 1_000.0).into();
+            latency::lost(whole(miners.round()), delay_per_mille, LATENCY_BLOCKS, run.seed)
         },
     }
 }
@@ -146,9 +146,30 @@ fn watch_partition() -> Watched {
             let lost = |length| partition::blocks_lost(whole(majority.round()), length).mean;
             vec![Series::curve("theory", Partition::ABOUT.x, 0.0, 45.0, lost)]
         },
-        sample: |majority, place, run| {
-            partition::split(whole(majority.round()), partition::LENGTHS[place], run.seed).blocks_lost.into()
+        sample: |majority, length, run| {
+            partition::split(whole(majority.round()), rounded(length), run.seed).blocks_lost.into()
         },
+    }
+}
+
+/// The whole number that a value on the x-axis stands for.
+fn rounded(x: f64) -> u32 {
+    u32::try_from(whole(x.round())).unwrap_or(u32::MAX)
+}
+
+/// A place on the x-axis, with a sample from each part that measured there.
+#[derive(Clone, Debug)]
+struct Place {
+    x: f64,
+    samples: Vec<f64>,
+}
+
+impl Place {
+    fn point(&self) -> Point {
+        let mean = Estimate::of(&self.samples);
+        // One sample says nothing about how far chance may have moved it.
+        let interval = (self.samples.len() > 1).then(|| mean.printed());
+        Point { x: self.x, y: mean.value(), interval }
     }
 }
 
@@ -158,8 +179,7 @@ pub struct LiveLab {
     /// The chosen value of [`Question::setting`].
     pub value: f64,
     effort: Effort,
-    /// For each place, a sample from each part that measured there.
-    samples: Vec<Vec<f64>>,
+    places: Vec<Place>,
     parts: usize,
 }
 
@@ -172,7 +192,7 @@ impl LiveLab {
             question,
             value,
             effort: Effort { seed, worlds: 1 },
-            samples: vec![Vec::new(); places.len()],
+            places: places.into_iter().map(|x| Place { x, samples: Vec::new() }).collect(),
             parts: 0,
         }
     }
@@ -187,25 +207,20 @@ impl LiveLab {
 
     pub fn measure(&mut self) {
         let Watched { is_quick, sample, .. } = self.question.watched();
-        let count = self.samples.len();
-        let places = if is_quick { 0..count } else { self.parts % count..self.parts % count + 1 };
-        for place in places {
-            let run = self.effort.run(self.parts * count + place);
-            self.samples[place].push(sample(self.value, place, run));
+        let count = self.places.len();
+        let indices = if is_quick { 0..count } else { self.parts % count..self.parts % count + 1 };
+
+        for index in indices {
+            let run = self.effort.run(self.parts * count + index);
+            let place = &mut self.places[index];
+            place.samples.push(sample(self.value, place.x, run));
         }
         self.parts += 1;
     }
 
     /// The means of all samples so far, with intervals. Places without a sample are left out.
     pub fn measured(&self) -> Series {
-        let point = |(x, samples): (f64, &Vec<f64>)| {
-            let mean = Estimate::of(samples);
-            // One sample says nothing about how far chance may have moved it.
-            let interval = (samples.len() > 1).then(|| mean.printed());
-            Point { x, y: mean.value(), interval }
-        };
-        let known =
-            self.question.watched().places.into_iter().zip(&self.samples).filter(|(_, known)| !known.is_empty());
-        Series { name: "measured", points: known.map(point).collect(), is_line: false }
+        let known = self.places.iter().filter(|place| !place.samples.is_empty());
+        Series { name: "measured", points: known.map(Place::point).collect(), is_line: false }
     }
 }

@@ -57,12 +57,12 @@ fn parse_language(text: &str) -> Result<String, String> {
 }
 
 pub fn run(args: &WorksheetArgs) -> Result<(), Error> {
-    let files = [Some(&args.file), args.solutions.as_ref()];
-    if files[1] == files[0] {
+    if args.solutions.as_ref() == Some(&args.file) {
         return Err(Error::bad("questions and solutions need two files"));
     }
     // Refuse now, not after the work.
-    files.into_iter().flatten().try_for_each(|path| refuse_other_file(path))?;
+    refuse_other_file(&args.file)?;
+    args.solutions.as_deref().map_or(Ok(()), refuse_other_file)?;
     let sheets = make(args)?;
     let paper = Paper { language: language(args), url: args.url.as_deref(), topics: &topics(args) };
     let count = sheets.first().map_or(0, |sheet| sheet.questions.len());

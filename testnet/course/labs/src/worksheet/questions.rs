@@ -200,8 +200,8 @@ impl Asker {
     fn dropped_blocks(&mut self, seed: u64) -> Option<Question> {
         let at = self.number(40, 60);
         let mut moment = Moment::open(&small(seed, &format!("do=9:{SPLIT},{}:heal&at={at}", at + 1)))?;
-        let sides = moment.sides(FIRST_OF_OTHERS)?;
-        if sides[0].len() == sides[1].len() {
+        let [one_side, other_side] = moment.sides(FIRST_OF_OTHERS)?;
+        if one_side.len() == other_side.len() {
             return None;
         }
         moment.agree_later()?;
@@ -260,11 +260,12 @@ impl Asker {
         let moment = Moment::open(&small(seed, &format!("do=9:{SPLIT},9:pay-alice-bob-{amount}&at={at}")))?;
         moment.sides(FIRST_OF_OTHERS)?;
         let (one, other) = (self.random.index(2), 2 + self.random.index(3));
-        let seen = [moment.confirmations(one, 0), moment.confirmations(other, 0)];
-        if seen[0] < 1 {
+        let seen = moment.confirmations(one, 0);
+        let unseen = moment.confirmations(other, 0);
+        if seen < 1 {
             return None;
         }
-        let nodes = json!({ "one": one + 1, "other": other + 1, "seen": seen[0], "unseen": seen[1], "amount": amount });
+        let nodes = json!({ "one": one + 1, "other": other + 1, "seen": seen, "unseen": unseen, "amount": amount });
         Some(Question {
             text: self.say("sheet.views", nodes.clone()),
             figure: drawing::tree(&moment, self.language),
@@ -302,13 +303,13 @@ impl Asker {
         let at = self.number(65, 85);
         let payments = format!("5:pay-dave-carol-{a},30:{SPLIT},31:pay-alice-bob-{b},31:pay-alice-carol-{c}-4");
         let mut moment = Moment::open(&small(seed, &format!("do={payments},{}:heal&at={at}", at + 1)))?;
-        let sides = moment.sides(FIRST_OF_OTHERS)?;
+        let [one_side, other_side] = moment.sides(FIRST_OF_OTHERS)?;
         let block_of = |payment| moment.blocks.iter().position(|block| block.payments.contains(&payment));
         let blocks = [block_of(0)?, block_of(1)?, block_of(2)?];
-        let is_in = |side: usize| blocks.map(|block| sides[side].contains(&block));
+        let is_in = |side: &[usize]| blocks.map(|block| side.contains(&block));
         // Payment 1 is safe: its block came before the split.
-        let is_as_told = is_in(0) == [false, true, false] && is_in(1) == [false, false, true];
-        if sides[0].len() == sides[1].len() || !is_as_told {
+        let is_as_told = is_in(&one_side) == [false, true, false] && is_in(&other_side) == [false, false, true];
+        if one_side.len() == other_side.len() || !is_as_told {
             return None;
         }
         moment.agree_later()?;
@@ -361,7 +362,9 @@ impl Asker {
 
     fn patience(&mut self, seed: u64) -> Option<Question> {
         const MOST: u32 = 10;
-        let percents = [10, 15 + 5 * u32::try_from(self.random.index(2)).ok()?];
+        let weak_percent = 10;
+        let strong_percent = 15 + 5 * u32::try_from(self.random.index(2)).ok()?;
+        let percents = [weak_percent, strong_percent];
         let risk = [5, 10, 20][self.random.index(3)];
         let needed =
             percents.map(|percent| (1..=MOST).find(|confirmations| successes(percent, *confirmations) <= risk));
@@ -373,13 +376,13 @@ impl Asker {
                 .chain((1..=MOST).map(|confirmations| successes(percent, confirmations).to_string()))
                 .collect()
         });
-        let values = json!({ "one": percents[0], "other": percents[1], "risk": risk, "few": one, "many": other });
+        let values = json!({ "one": weak_percent, "other": strong_percent, "risk": risk, "few": one, "many": other });
         Some(Question {
             text: self.say("sheet.patience", values.clone()),
             figure: drawing::table(&heading, rows.to_vec()),
             answer: self.say("sheet.patience.answer", values.clone()),
             reason: self.say("sheet.patience.reason", values),
-            story: Self::attack(seed, percents[1], other)?,
+            story: Self::attack(seed, strong_percent, other)?,
         })
     }
 
