@@ -1,25 +1,18 @@
-//! Connections between hosts, and what travels on them: messages as they are, or encoded frames in pieces, whose bits
-//! may flip.
+//! A connection between two hosts, and the state of its two ends.
 
 use std::collections::VecDeque;
 
-use tally_node_core::input::Random;
 use tally_node_core::node::peers::peer::PeerId;
-use tally_wire::{Decoder, FrameError, Message, encode_frame};
+use tally_wire::{Decoder, FrameError, Message};
 
 use crate::events::VirtualTime;
+
+pub use crate::network::bit_flips::Damage;
+pub use crate::network::packet::Packet;
 
 /// A sender's node hears that its peer has read messages only after this many bytes. A report for each message would
 /// double the work.
 const REPORT_BYTES: usize = 100_000;
-
-#[derive(Clone, Debug)]
-pub enum Packet {
-    /// A message as it is, and its bytes on a line if those are counted.
-    Message(Message, usize),
-    Bytes(Vec<u8>),
-    Close,
-}
 
 #[derive(Debug)]
 pub(crate) struct End {
@@ -127,51 +120,5 @@ impl Connection {
     /// The end at one of its two hosts. A host never calls itself, so there is only one.
     pub fn end_at(&self, host: usize) -> usize {
         usize::from(self.ends[1].host == host)
-    }
-}
-
-/// Cuts a frame into pieces at random places.
-pub(crate) fn pieces(magic: u32, message: &Message, random: &mut Random) -> Vec<Packet> {
-    let frame = encode_frame(magic, message);
-    let mut rest = frame.as_slice();
-    let mut pieces = Vec::new();
-    while !rest.is_empty() {
-        let (piece, after) = rest.split_at(1 + random.index(rest.len()));
-        pieces.push(Packet::Bytes(piece.to_vec()));
-        rest = after;
-    }
-    pieces
-}
-
-/// Bits that flip on the lines between hosts. This happens to pieces of frames, so only in framed worlds.
-#[derive(Debug)]
-pub struct Damage {
-    /// One of this many pieces gets a wrong bit. With `None` no piece does.
-    pub one_in: Option<u64>,
-    pub flipped: u64,
-    /// Frames that their receivers found damaged.
-    pub found: u64,
-    /// How often a host was accused of breaking the protocol although only the line had changed its messages.
-    pub accused: u64,
-    /// Its own, so that worlds without damage do not depend on it.
-    random: Random,
-}
-
-impl Damage {
-    pub fn new(seed: u64) -> Damage {
-        Damage { one_in: None, flipped: 0, found: 0, accused: 0, random: Random::new(!seed) }
-    }
-
-    pub fn strike(&mut self, packet: &mut Packet) {
-        let (Some(one_in), Packet::Bytes(bytes)) = (self.one_in, packet) else {
-            return;
-        };
-        if self.random.chance(1, one_in) {
-            let position = self.random.index(bytes.len());
-            if let Some(byte) = bytes.get_mut(position) {
-                *byte ^= 1 << self.random.below(8);
-                self.flipped += 1;
-            }
-        }
     }
 }

@@ -8,7 +8,7 @@
 use tally_node_core::input::Random;
 
 use crate::events::draw_by_share;
-use crate::network::Bandwidth;
+use crate::network::bandwidth::Bandwidth;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Region {

@@ -11,7 +11,8 @@ use tally_wire::Message;
 use crate::events::short;
 use crate::network::Journey;
 use crate::network::address::{address_of, host_at};
-use crate::network::connection::{Connection, Packet, connection_of, peer_id, pieces};
+use crate::network::connection::{Connection, Packet, connection_of, peer_id};
+use crate::network::packet::pieces;
 use crate::world::{Event, Next, World, checkers};
 
 /// Bytes that a frame adds to a message: magic, length, checksum.

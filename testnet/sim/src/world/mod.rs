@@ -30,8 +30,9 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
 use tally_wire::{Message, MessageKind};
 
-use crate::events::{EventLog, EventQueue, Slab, VirtualTime, short};
+use crate::events::{EventLog, EventQueue, VirtualTime, short};
 use crate::network::connection::{Connection, Damage, Packet, peer_id};
+use crate::network::packet::Slab;
 use crate::network::{Link, Network, Partition, Transit};
 use crate::world::checkers::Supply;
 use crate::world::disk::History;
