@@ -3,11 +3,10 @@
 
 use std::sync::Arc;
 
-use tally_node_core::chain::store::ChangeSet;
-
 use tally_primitives::params::Params;
 
-use crate::network::{Partition, PartitionKind};
+use crate::network::address::address_of;
+use crate::network::{Link, Partition, PartitionKind};
 use crate::world::{Death, Event, World};
 
 impl World {
@@ -58,6 +57,28 @@ impl World {
                 }
             }
         }
+    }
+
+    /// Cuts the line between two hosts. Both notice, and try in vain to reach each other.
+    pub(crate) fn cut_line(&mut self, (a, b): Link) {
+        self.cuts.insert((a.min(b), a.max(b)));
+        self.break_connections(|caller, called| (caller, called) == (a, b) || (caller, called) == (b, a));
+    }
+
+    /// Repairs the line. The caller would wait up to a minute after its many failures, so it is told to call now.
+    pub(crate) fn heal_line(&mut self, (caller, called): Link) {
+        self.cuts.remove(&(caller.min(called), caller.max(called)));
+        self.call_again((caller, called));
+    }
+
+    /// Makes a host call another one now, and again whenever the connection is lost.
+    pub(crate) fn call_again(&mut self, (caller, called): Link) {
+        let address = address_of(called);
+        self.with_node(caller, |node, now| {
+            // Each may fail because it is so already.
+            let _ = node.remove_node(now, address);
+            let _ = node.add_node(now, address);
+        });
     }
 
     /// From now on one of this many pieces of frames gets a wrong bit on its way, or with `None` no piece. Only framed
@@ -112,46 +133,6 @@ impl World {
             self.kill(host);
         } else {
             self.hosts[host].death = Some(death);
-        }
-    }
-
-    /// A node dies, and everything that it has not committed is lost. Its peers notice when the end of the connection
-    /// reaches them.
-    pub(crate) fn kill(&mut self, host: usize) {
-        if self.hosts[host].node.is_none() {
-            return;
-        }
-        self.log.note(self.now, host, "crash", &[]);
-        self.log.trace(self.now, host, || "crashes".to_owned());
-        self.note_running(host, false);
-        for number in self.hosts[host].crash() {
-            self.hang_up(host, number);
-        }
-    }
-
-    /// Writes a change set to a host's store, unless the host dies in the middle of it.
-    pub(crate) fn commit(&mut self, host: usize, changes: ChangeSet) {
-        let machine = &mut self.hosts[host];
-        let written = match machine.death {
-            Some(Death::InCommit { torn: true }) => machine.disk.apply_torn(changes),
-            Some(Death::InCommit { torn: false }) => Ok(()),
-            _ => machine.disk.apply(changes),
-        };
-        if let Err(error) = written {
-            self.violations.push(format!("host {host}: {error}"));
-        }
-        if let Some(Death::InCommit { .. }) = self.hosts[host].death {
-            self.kill(host);
-        }
-    }
-
-    /// Counts an output that was carried out. It may have been the node's last one.
-    pub(crate) fn count_output(&mut self, host: usize) {
-        if let Some(Death::AfterOutputs(left)) = &mut self.hosts[host].death {
-            *left = left.saturating_sub(1);
-            if *left == 0 {
-                self.kill(host);
-            }
         }
     }
 

@@ -14,7 +14,7 @@ use tally_primitives::units::Timestamp;
 
 use crate::events::{HostClock, VirtualTime};
 use crate::network::address::{PORT, address_of};
-use crate::world::WorldConfig;
+use crate::world::config::WorldConfig;
 use crate::world::disk::Disk;
 use crate::world::hostile::Malice;
 

@@ -2,28 +2,23 @@
 //! changes what the node sends, and adds messages to it. The honest nodes must neither disagree nor hold or send more
 //! than their limits allow.
 
-use std::sync::Arc;
-
 use tally_node_core::input::Random;
 use tally_node_core::mining::BlockTemplate;
 use tally_node_core::testing;
-use tally_primitives::block::{Block, Header};
-use tally_primitives::hash::{BlockHash, MerkleRoot, Txid, Wtxid};
+use tally_primitives::block::Block;
+use tally_primitives::hash::{MerkleRoot, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Amount;
-use tally_wire::{AddressRecord, InventoryItem, Message, Services};
+use tally_wire::Message;
 
-use crate::events::{random_hash, short};
-use crate::network::address::address_of;
-use crate::network::connection::peer_id;
-use crate::world::{Next, World};
+use crate::events::random_hash;
 
 /// Mean time between two acts of a host.
-const MISCHIEF_MEAN_MS: u64 = 5_000;
+pub(super) const MISCHIEF_MEAN_MS: u64 = 5_000;
 
 /// Items of each kind in a flood.
-const FLOOD: usize = 300;
+pub(super) const FLOOD: usize = 300;
 
 /// How far ahead a block from the future is dated: beyond the two hours of HDR-06.
 const FUTURE_SECONDS: u32 = 3 * 60 * 60;
@@ -58,7 +53,7 @@ impl Malice {
     }
 
     /// Whether the owner also sends messages at other times than the node.
-    fn acts(self) -> bool {
+    pub(super) fn acts(self) -> bool {
         matches!(self, Malice::BreaksRules | Malice::Floods | Malice::Lies)
     }
 }
@@ -139,117 +134,13 @@ fn without_work(mut block: Block) -> Block {
 }
 
 /// A payment with a coin that does not exist, so that nodes keep it as an orphan.
-fn orphan(params: &Params, number: u64) -> Transaction {
+pub(super) fn orphan(params: &Params, number: u64) -> Transaction {
     let (_, output) = testing::allocations(params)[0];
     let outpoint = OutPoint { txid: Txid::from_bytes(noise(number)), index: 0 };
     testing::pay_on(params, &(outpoint, output), 5_000)
 }
 
 /// The same number gives the same bytes.
-fn noise(number: u64) -> [u8; 32] {
+pub(super) fn noise(number: u64) -> [u8; 32] {
     random_hash(&mut Random::new(number))
-}
-
-impl World {
-    pub fn corrupt(&mut self, host: usize, malice: Malice) {
-        self.hosts[host].malice = Some(malice);
-        self.mischief_allowed = true;
-        self.corrupted = true;
-        if malice.acts() {
-            self.schedule_mischief(host);
-        }
-    }
-
-    fn schedule_mischief(&mut self, host: usize) {
-        let delay = self.random.exponential(MISCHIEF_MEAN_MS).max(1);
-        self.queue.push(self.now.plus_millis(delay), Next::Mischief { host: short(host) });
-    }
-
-    pub(crate) fn do_mischief(&mut self, host: usize) {
-        let Some(malice) = self.hosts[host].malice.filter(|_| self.mischief_allowed) else {
-            return;
-        };
-        let messages = match malice {
-            Malice::BreaksRules => self.broken_block(host),
-            Malice::Floods => self.flood(),
-            Malice::Lies => self.lies(),
-            Malice::Withholds | Malice::Repeats => Vec::new(),
-        };
-        self.log.note(self.now, host, "mischief", &[]);
-        self.log.trace(self.now, host, || format!("{malice:?}: {} messages to each peer", messages.len()));
-        self.send_to_all(host, &messages);
-        self.schedule_mischief(host);
-    }
-
-    /// Sends messages to all peers of a host, which have not asked for them.
-    pub(crate) fn send_to_all(&mut self, host: usize, messages: &[Message]) {
-        for number in self.hosts[host].connections.clone() {
-            let Some(end) = self.connection(number).map(|connection| connection.end_at(host)) else {
-                continue;
-            };
-            for message in messages {
-                self.send_now(host, peer_id(number, end), message.clone());
-            }
-        }
-    }
-
-    /// A block that breaks a rule: its header, and at once its body, since nobody would ask for it.
-    fn broken_block(&mut self, host: usize) -> Vec<Message> {
-        let flaw = Flaw::ALL[self.random.index(Flaw::ALL.len())];
-        let number = self.random.next_u64();
-        let now = self.host_time(host);
-        let Some(node) = self.hosts[host].node.as_ref() else {
-            return Vec::new();
-        };
-        let block = flaw.block(&node.template(now), &self.params, number);
-        self.forged_headers += 1;
-        self.log.trace(self.now, host, || format!("forges {}: {flaw:?}", block.hash()));
-        vec![Message::Headers([block.header].into()), Message::Block(Arc::new(block))]
-    }
-
-    fn flood(&mut self) -> Vec<Message> {
-        let number = self.random.next_u64();
-        let noises = || (0..FLOOD as u64).map(|place| noise(number.wrapping_add(place)));
-        let unknown_parent = self.unknown_parent(number);
-        let mut messages = vec![
-            Message::Inventory(noises().map(|bytes| InventoryItem::Transaction(Wtxid::from_bytes(bytes))).collect()),
-            Message::Inventory(noises().map(|bytes| InventoryItem::Block(BlockHash::from_bytes(bytes))).collect()),
-            Message::GetData(noises().map(|bytes| InventoryItem::Block(BlockHash::from_bytes(bytes))).collect()),
-            Message::NotFound(noises().map(|bytes| InventoryItem::Block(BlockHash::from_bytes(bytes))).collect()),
-            Message::Headers([unknown_parent].into()),
-            Message::GetAddresses,
-        ];
-        let signed = orphan(&self.params, number);
-        for place in 0..FLOOD as u64 / 10 {
-            messages.push(Message::Ping { nonce: number.wrapping_add(place) });
-            messages.push(Message::Pong { nonce: number.wrapping_add(place) });
-            let locator = vec![BlockHash::from_bytes(noise(number ^ place))];
-            messages.push(Message::GetHeaders { locator, stop: BlockHash::ZERO });
-            // Nodes look for the coin before they check the signature, so one signature is enough for all.
-            let mut orphan = signed.clone();
-            orphan.inputs[0].outpoint.txid = Txid::from_bytes(noise(number.wrapping_add(place)));
-            messages.push(Message::Transaction(Arc::new(orphan)));
-        }
-        messages
-    }
-
-    fn unknown_parent(&self, number: u64) -> Header {
-        let mut header = self.params.genesis().header;
-        header.prev_block = BlockHash::from_bytes(noise(number));
-        header.bits = self.params.limit;
-        header.version = tally_consensus::header::VERSION_TOP_BITS;
-        header.mine().expect("the target is easy");
-        header
-    }
-
-    /// Addresses where nobody listens, and an address of a host that exists, with a time in the future.
-    fn lies(&mut self) -> Vec<Message> {
-        let seen = self.start.as_seconds();
-        let record = |last_seen, address| AddressRecord { last_seen, services: Services::FULL_CHAIN, address };
-        let nowhere = self.hosts.len();
-        let mut records: Vec<AddressRecord> =
-            (0..FLOOD).map(|place| record(seen, address_of(nowhere + self.random.index(10_000) + place))).collect();
-        records.push(record(u32::MAX, address_of(self.random.index(nowhere))));
-        vec![Message::Addresses(records)]
-    }
 }

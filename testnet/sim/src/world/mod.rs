@@ -5,142 +5,49 @@
 //! every time.
 
 pub mod checkers;
+mod config;
 pub mod disk;
-mod driver;
 mod faults;
 pub mod host;
 pub mod hostile;
+mod inputs;
 mod late_joiner;
 pub mod news;
+mod observer;
+mod outputs;
+mod player;
+mod statistics;
+mod timeline;
 pub mod traffic;
+mod workload;
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::input::Random;
 use tally_node_core::node::Node;
 use tally_node_core::testing;
-use tally_primitives::block::Block;
-use tally_primitives::deployment::Deployment;
-use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
-use tally_wire::{Message, MessageKind};
 
 use crate::events::{EventLog, EventQueue, VirtualTime, short};
 use crate::network::connection::{Connection, Damage, Packet, peer_id};
 use crate::network::packet::Slab;
-use crate::network::{Link, Network, Partition, Transit};
+use crate::network::{Partition, Transit};
 use crate::world::checkers::Supply;
-use crate::world::disk::History;
 use crate::world::host::Host;
-use crate::world::news::{Alarm, Ears, What};
+use crate::world::news::What;
+use crate::world::observer::Ears;
+use crate::world::timeline::Next;
 use crate::world::traffic::Payer;
 
+pub use crate::world::config::WorldConfig;
 pub use crate::world::host::Death;
+pub use crate::world::statistics::{MessageCounts, Observations, Seen};
+pub use crate::world::timeline::Event;
 pub use crate::world::traffic::Miner;
-
-/// A node that asks for this many ticks at the same instant will never stop asking.
-const MAX_TICKS_AT_ONCE: u32 = 10_000;
-
-/// An event that was planned, by a scenario or by the network. A block is submitted without the network.
-#[derive(Clone, Debug)]
-pub enum Event {
-    CallFailed {
-        host: usize,
-        address: SocketAddr,
-    },
-    Split(Partition),
-    Heal,
-    Crash {
-        host: usize,
-        death: Death,
-    },
-    Start {
-        host: usize,
-    },
-    /// A node without the newest rules gets them.
-    Upgrade {
-        host: usize,
-    },
-    SubmitBlock {
-        host: usize,
-        block: Arc<Block>,
-    },
-}
-
-/// What the queue holds. Small, since an entry is moved a few times. A packet, a call or the answer to one comes to an
-/// end of a connection: to end 1 if `end` is true.
-#[derive(Debug)]
-pub(crate) enum Next {
-    Arrive { connection: u32, end: bool, packet: u32 },
-    Open { connection: u32, end: bool },
-    Tick { host: u32 },
-    Mine { miner: u32 },
-    Pay,
-    Mischief { host: u32 },
-    Ring(Alarm),
-    Planned(Box<Event>),
-}
-
-#[derive(Clone, Debug)]
-pub struct WorldConfig {
-    pub seed: u64,
-    pub hosts: usize,
-    /// How many of them, the last ones, do not run at the start.
-    pub idle: usize,
-    /// The network and the chain that all hosts have from the start. `None`: the test network's genesis.
-    pub history: Option<History>,
-    /// Changes of the rules that the network can adopt. Those of the history count if there are none.
-    pub deployments: Vec<Deployment>,
-    /// Hosts that do not know them at the start.
-    pub old_rules: BTreeSet<usize>,
-    pub links: Vec<Link>,
-    pub network: Network,
-    /// How far the hosts' clocks are ahead, in milliseconds. Clocks that are not listed are right.
-    pub clock_skews_ms: Vec<i64>,
-    /// Whether packets are pieces of encoded frames, so that the codec is under test too. Otherwise messages travel as
-    /// they are, which is faster.
-    pub framed: bool,
-    /// Mean delay before a node announces a transaction.
-    pub trickle_mean_ms: u64,
-    /// How often nodes ping each other. `None` for the nodes' default.
-    pub ping_interval_ms: Option<u64>,
-    /// Whether nodes exchange addresses.
-    pub gossip: bool,
-    /// Whether to count bytes even if the network does not need it.
-    pub counts_bytes: bool,
-    /// Whether to record [`Observations`].
-    pub observed: bool,
-    pub traced: bool,
-}
-
-impl WorldConfig {
-    /// Hosts with right clocks and default settings.
-    pub fn new(seed: u64, hosts: usize, links: Vec<Link>, network: Network) -> WorldConfig {
-        WorldConfig {
-            seed,
-            hosts,
-            idle: 0,
-            history: None,
-            deployments: Vec::new(),
-            old_rules: BTreeSet::new(),
-            links,
-            network,
-            clock_skews_ms: Vec::new(),
-            framed: false,
-            trickle_mean_ms: 0,
-            ping_interval_ms: None,
-            gossip: true,
-            counts_bytes: false,
-            observed: false,
-            traced: false,
-        }
-    }
-}
 
 /// A world. All its nodes run the code that the daemon runs.
 pub struct World {
@@ -330,22 +237,28 @@ impl World {
         }
     }
 
-    /// Lets a node do what is due now, unless it has put that off in the meantime.
-    pub(crate) fn tick(&mut self, host: usize) {
-        let machine = &mut self.hosts[host];
-        if machine.tick_at != Some(self.now) {
-            return;
+    /// Calls a host's node, and carries out what it then wants done. `None` if the node does not run.
+    pub(crate) fn with_node<R>(&mut self, host: usize, action: impl FnOnce(&mut Node, Timestamp) -> R) -> Option<R> {
+        let now = self.host_time(host);
+        let result = self.hosts.get_mut(host)?.node.as_mut().map(|node| action(node, now))?;
+        self.pump(host);
+        Some(result)
+    }
+
+    /// Carries out a node's outputs, in order, and schedules its next tick.
+    pub(crate) fn pump(&mut self, host: usize) {
+        while let Some(output) = self.hosts[host].node.as_mut().and_then(Node::poll_output) {
+            self.carry_out(host, output);
+            self.count_output(host);
         }
-        machine.tick_at = None;
-        self.steps += 1;
-        let (at, last, count) = self.ticks_at_once;
-        let count = if (at, last) == (self.now, host) { count + 1 } else { 1 };
-        self.ticks_at_once = (self.now, host, count);
-        if count == MAX_TICKS_AT_ONCE {
-            self.violations.push(format!("host {host} spins: {count} ticks without time passing"));
-        } else if count < MAX_TICKS_AT_ONCE {
-            self.log.note(self.now, host, "tick", &[]);
-            self.with_node(host, Node::tick);
+        checkers::check_host(self, host);
+        let machine = &mut self.hosts[host];
+        if let Some(due) = machine.node.as_ref().and_then(Node::next_timeout) {
+            let due = machine.clock.when(due).max(self.now);
+            if machine.tick_at.is_none_or(|scheduled| scheduled > due || scheduled < self.now) {
+                machine.tick_at = Some(due);
+                self.queue.push(due, Next::Tick { host: short(host) });
+            }
         }
     }
 
@@ -364,58 +277,6 @@ impl World {
     /// The open connections, oldest first.
     pub(crate) fn connection_numbers(&self) -> Vec<u32> {
         (0..short(self.connections.len())).filter(|number| self.connection(*number).is_some()).collect()
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Seen<T> {
-    pub at: VirtualTime,
-    pub host: usize,
-    pub what: T,
-}
-
-/// A record in the order of events. Kept only if [`WorldConfig::observed`] asks for it, since it takes memory.
-#[derive(Clone, Debug, Default)]
-pub struct Observations {
-    pub tips: Vec<Seen<(BlockHash, u32)>>,
-    /// Transactions that entered a mempool.
-    pub transactions: Vec<Seen<Txid>>,
-    /// Nodes that started (true) or died.
-    pub running: Vec<Seen<bool>>,
-}
-
-impl Observations {
-    pub(crate) fn note(&mut self, at: VirtualTime, host: usize, event: &NodeEvent) {
-        match event {
-            NodeEvent::TipChanged { new, height, .. } => {
-                self.tips.push(Seen { at, host, what: (*new, height.get()) });
-            }
-            NodeEvent::TransactionAccepted { txid, .. } => self.transactions.push(Seen { at, host, what: *txid }),
-            _ => {}
-        }
-    }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MessageCounts {
-    by_kind: Vec<u64>,
-}
-
-impl MessageCounts {
-    pub(crate) fn note(&mut self, message: &Message) {
-        let kind = message.kind().index() as usize;
-        if self.by_kind.len() <= kind {
-            self.by_kind.resize(kind + 1, 0);
-        }
-        self.by_kind[kind] += 1;
-    }
-
-    pub fn of(&self, kind: MessageKind) -> u64 {
-        self.by_kind.get(kind.index() as usize).copied().unwrap_or(0)
-    }
-
-    pub fn all(&self) -> u64 {
-        self.by_kind.iter().sum()
     }
 }
 

@@ -1,54 +1,25 @@
-//! Drives the nodes, as the daemon does: gives them what arrives, and carries out what they want done. The daemon does
-//! this with sockets and files, and the simulator with its event queue.
+//! Carries out what a node wants done. The daemon does this with sockets and files, and the simulator with its event
+//! queue.
 
+use tally_node_core::chain::store::ChangeSet;
 use tally_node_core::event::Event as NodeEvent;
-use tally_node_core::node::peers::peer::{Direction, PeerId};
-use tally_node_core::node::{Node, Output};
+use tally_node_core::node::Output;
+use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::encode;
-use tally_primitives::units::Timestamp;
 use tally_wire::Message;
 
 use crate::events::short;
 use crate::network::Journey;
-use crate::network::address::{address_of, host_at};
-use crate::network::connection::{Connection, Packet, connection_of, peer_id};
+use crate::network::address::host_at;
+use crate::network::connection::{Connection, Packet, connection_of};
 use crate::network::packet::pieces;
-use crate::world::{Event, Next, World, checkers};
+use crate::world::{Death, Event, Next, World, checkers};
 
 /// Bytes that a frame adds to a message: magic, length, checksum.
 const FRAME_BYTES: usize = 12;
 
-/// Callers have ports above those that hosts listen on.
-const FIRST_CALLER_PORT: u16 = 20_000;
-const CALLER_PORTS: u32 = 40_000;
-
 impl World {
-    /// Calls a host's node, and carries out what it then wants done. `None` if the node does not run.
-    pub(crate) fn with_node<R>(&mut self, host: usize, action: impl FnOnce(&mut Node, Timestamp) -> R) -> Option<R> {
-        let now = self.host_time(host);
-        let result = self.hosts.get_mut(host)?.node.as_mut().map(|node| action(node, now))?;
-        self.pump(host);
-        Some(result)
-    }
-
-    /// Carries out a node's outputs, in order, and schedules its next tick.
-    pub(crate) fn pump(&mut self, host: usize) {
-        while let Some(output) = self.hosts[host].node.as_mut().and_then(Node::poll_output) {
-            self.carry_out(host, output);
-            self.count_output(host);
-        }
-        checkers::check_host(self, host);
-        let machine = &mut self.hosts[host];
-        if let Some(due) = machine.node.as_ref().and_then(Node::next_timeout) {
-            let due = machine.clock.when(due).max(self.now);
-            if machine.tick_at.is_none_or(|scheduled| scheduled > due || scheduled < self.now) {
-                machine.tick_at = Some(due);
-                self.queue.push(due, Next::Tick { host: short(host) });
-            }
-        }
-    }
-
-    fn carry_out(&mut self, host: usize, output: Output) {
+    pub(super) fn carry_out(&mut self, host: usize, output: Output) {
         match output {
             Output::Send { peer, message } => self.send(host, peer, message),
             // Hosts have no names here.
@@ -124,7 +95,7 @@ impl World {
         }
     }
 
-    fn size_on_line(&self, message: &Message) -> usize {
+    pub(super) fn size_on_line(&self, message: &Message) -> usize {
         self.transit.bytes_of(message, FRAME_BYTES + message.payload_size())
     }
 
@@ -140,62 +111,7 @@ impl World {
         self.queue.push(at, Next::Arrive { connection: number, end: to == 1, packet });
     }
 
-    pub(crate) fn arrive(&mut self, number: u32, end: usize, packet: Packet) {
-        let magic = self.params.magic;
-        let Some(connection) = self.connections.get_mut(number as usize).and_then(Option::as_mut) else {
-            return;
-        };
-        let (here, there) = (connection.ends[end].host, connection.ends[1 - end].host);
-        if self.partition.as_ref().is_some_and(|partition| partition.separates(here, there)) {
-            return connection.ends[end].hold(packet, magic);
-        }
-        let open = connection.ends[end].open;
-        match packet {
-            Packet::Close => self.lose_connection(number, &[end], "closed by the other side"),
-            Packet::Message(message, bytes) if open => self.deliver(number, end, message, bytes),
-            Packet::Bytes(bytes) if open => {
-                for message in connection.ends[end].decode(&bytes, magic) {
-                    match message {
-                        Ok(message) => {
-                            let counts = self.counts_bytes || message.is_bulk();
-                            let bytes = if counts { self.size_on_line(&message) } else { 0 };
-                            self.deliver(number, end, message, bytes);
-                        }
-                        Err(error) => {
-                            let peer = peer_id(number, end);
-                            self.damage.found += 1;
-                            self.with_node(here, |node, now| node.handle_bad_frame(now, peer, error));
-                        }
-                    }
-                }
-            }
-            Packet::Message(..) | Packet::Bytes(_) => {}
-        }
-    }
-
-    fn deliver(&mut self, number: u32, end: usize, message: Message, bytes: usize) {
-        let bulk = message.is_bulk();
-        let Some(connection) = self.connection_mut(number) else {
-            return;
-        };
-        let (here, sender) = (connection.ends[end].host, connection.ends[1 - end].host);
-        let all_read = bulk && connection.ends[end].note_read(bytes);
-        self.log.note(self.now, here, message.kind().name(), &number.to_le_bytes());
-        let (peer, sender_peer) = (peer_id(number, end), peer_id(number, 1 - end));
-        match self.ears {
-            None => self.read_message(here, peer, message),
-            Some(_) => self.read_aloud(here, sender, peer, message),
-        }
-        if all_read {
-            self.with_node(sender, |node, now| node.handle_send_queue(now, sender_peer, 0));
-        }
-    }
-
-    pub(crate) fn read_message(&mut self, host: usize, peer: PeerId, message: Message) {
-        self.with_node(host, |node, now| node.handle_message(now, peer, message));
-    }
-
-    fn are_apart(&self, a: usize, b: usize) -> bool {
+    pub(super) fn are_apart(&self, a: usize, b: usize) -> bool {
         self.partition.as_ref().is_some_and(|partition| partition.separates(a, b))
             || self.cuts.contains(&(a.min(b), a.max(b)))
     }
@@ -217,41 +133,6 @@ impl World {
         self.queue.push(back, Next::Open { connection: number, end: false });
     }
 
-    pub(crate) fn call_failed(&mut self, host: usize, address: std::net::SocketAddr) {
-        self.log.note(self.now, host, "call failed", &address.port().to_le_bytes());
-        self.with_node(host, |node, now| node.handle_dial_failed(now, address));
-    }
-
-    /// A call reaches the called host (end 1), or its answer reaches the caller (end 0).
-    pub(crate) fn open(&mut self, number: u32, end: usize) {
-        let Some(connection) = self.connection(number) else {
-            return;
-        };
-        let (host, other) = (connection.ends[end].host, connection.ends[1 - end].host);
-        // There is an answer only if the called host has accepted.
-        let accepted = end == 1 || connection.ends[1].open;
-        if self.hosts[host].node.is_none() || self.are_apart(host, other) || !accepted {
-            self.connections[number as usize] = None;
-            if end == 0 {
-                return self.call_failed(host, address_of(other));
-            }
-            return;
-        }
-        if let Some(connection) = self.connection_mut(number) {
-            connection.ends[end].open = true;
-        }
-        self.hosts[host].connections.push(number);
-        self.hosts[host].traffic.connections += 1;
-        self.log.note(self.now, host, "open", &number.to_le_bytes());
-        let mut address = address_of(other);
-        let direction = if end == 0 { Direction::Outbound } else { Direction::Inbound };
-        if direction == Direction::Inbound {
-            address.set_port(FIRST_CALLER_PORT + u16::try_from(number % CALLER_PORTS).unwrap_or(0));
-        }
-        let peer = peer_id(number, end);
-        self.with_node(host, |node, now| node.handle_peer_connected(now, peer, address, direction));
-    }
-
     /// A node closes a connection. What it sent before still arrives, and then the other side notices.
     fn close(&mut self, host: usize, peer: PeerId) {
         if let Some((number, _)) = connection_of(peer)
@@ -270,27 +151,54 @@ impl World {
         }
     }
 
-    /// A connection ends, and the nodes at these ends notice.
-    pub(crate) fn lose_connection(&mut self, number: u32, noticing: &[usize], why: &str) {
-        let Some(connection) = self.connections.get_mut(number as usize).and_then(Option::take) else {
-            return;
-        };
-        for end in noticing {
-            let (host, peer) = (connection.ends[*end].host, peer_id(number, *end));
-            if self.remove_connection(host, number) {
-                self.with_node(host, |node, now| node.handle_peer_gone(now, peer, why));
-            }
-        }
-    }
-
     /// Removes a connection from a host's list. Returns false if it was not there.
-    fn remove_connection(&mut self, host: usize, number: u32) -> bool {
+    pub(super) fn remove_connection(&mut self, host: usize, number: u32) -> bool {
         let connections = &mut self.hosts[host].connections;
         let place = connections.iter().position(|other| *other == number);
         if let Some(place) = place {
             connections.swap_remove(place);
         }
         place.is_some()
+    }
+
+    /// Writes a change set to a host's store, unless the host dies in the middle of it.
+    pub(crate) fn commit(&mut self, host: usize, changes: ChangeSet) {
+        let machine = &mut self.hosts[host];
+        let written = match machine.death {
+            Some(Death::InCommit { torn: true }) => machine.disk.apply_torn(changes),
+            Some(Death::InCommit { torn: false }) => Ok(()),
+            _ => machine.disk.apply(changes),
+        };
+        if let Err(error) = written {
+            self.violations.push(format!("host {host}: {error}"));
+        }
+        if let Some(Death::InCommit { .. }) = self.hosts[host].death {
+            self.kill(host);
+        }
+    }
+
+    /// Counts an output that was carried out. It may have been the node's last one.
+    pub(crate) fn count_output(&mut self, host: usize) {
+        if let Some(Death::AfterOutputs(left)) = &mut self.hosts[host].death {
+            *left = left.saturating_sub(1);
+            if *left == 0 {
+                self.kill(host);
+            }
+        }
+    }
+
+    /// A node dies, and everything that it has not committed is lost. Its peers notice when the end of the connection
+    /// reaches them.
+    pub(crate) fn kill(&mut self, host: usize) {
+        if self.hosts[host].node.is_none() {
+            return;
+        }
+        self.log.note(self.now, host, "crash", &[]);
+        self.log.trace(self.now, host, || "crashes".to_owned());
+        self.note_running(host, false);
+        for number in self.hosts[host].crash() {
+            self.hang_up(host, number);
+        }
     }
 }
 
