@@ -114,9 +114,9 @@ impl World {
         let all_read = bulk && connection.ends[end].note_read(bytes);
         self.log.note(self.now, here, message.kind().name(), &number.to_le_bytes());
         let (peer, sender_peer) = (peer_id(number, end), peer_id(number, 1 - end));
-        match self.ears {
+        match self.observer {
             None => self.read_message(here, peer, message),
-            Some(_) => self.read_aloud(here, sender, peer, message),
+            Some(_) => self.read_observed(here, sender, peer, message),
         }
         if all_read {
             self.with_node(sender, |node, now| node.handle_send_queue(now, sender_peer, 0));
@@ -127,22 +127,22 @@ impl World {
         self.with_node(host, |node, now| node.handle_message(now, peer, message));
     }
 
-    /// A host's node reads a message, with the player's ears open.
-    pub(crate) fn read_aloud(&mut self, host: usize, sender: usize, peer: PeerId, message: Message) {
+    /// A host's node reads a message, and the observer records the result.
+    pub(crate) fn read_observed(&mut self, host: usize, sender: usize, peer: PeerId, message: Message) {
         let block = block_in(&message, self.node(host));
-        if let Some(ears) = &mut self.ears {
-            ears.reading = Some(Reading { sender, accepted: false, refused: None });
+        if let Some(observer) = &mut self.observer {
+            observer.reading = Some(Reading { sender, accepted: false, refused: None });
         }
         self.read_message(host, peer, message.clone());
         let (clock, now) = (self.host_time(host), self.now);
         let node = self.hosts.get(host).and_then(|machine| machine.node.as_ref());
-        let Some((ears, reading)) =
-            self.ears.as_mut().and_then(|ears| ears.reading.take().map(|reading| (ears, reading)))
+        let Some((observer, reading)) =
+            self.observer.as_mut().and_then(|observer| observer.reading.take().map(|reading| (observer, reading)))
         else {
             return;
         };
         if let Some(hash) = block.filter(|hash| node.is_some_and(|node| node.chain().has_body(hash))) {
-            ears.news.add(now, What::Arrived { item: Item::Block(hash), from: sender, to: host });
+            observer.news.add(now, What::Arrived { item: Item::Block(hash), from: sender, to: host });
         }
         let mut refused = reading.refused;
         // A node says nothing about a payment that it does not accept, so ask why.
@@ -153,7 +153,7 @@ impl World {
             let error = node.mempool().check(payment.clone(), node.chain(), clock).err();
             refused = error.as_ref().and_then(Refused::by_mempool);
         }
-        ears.keep(host, Letter { at_ms: now.as_millis(), way: Way::In, peer: sender, message, refused });
+        observer.keep(host, Letter { at_ms: now.as_millis(), way: Way::In, peer: sender, message, refused });
     }
 
     /// A connection ends, and the nodes at these ends notice.

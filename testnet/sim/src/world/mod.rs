@@ -39,7 +39,7 @@ use crate::network::{Partition, Transit};
 use crate::world::checkers::Supply;
 use crate::world::host::Host;
 use crate::world::news::What;
-use crate::world::observer::Ears;
+use crate::world::observer::Observer;
 use crate::world::timeline::Next;
 use crate::world::traffic::Payer;
 
@@ -67,7 +67,7 @@ pub struct World {
     /// Pairs of hosts that cannot reach each other, the lower one first.
     pub(crate) cuts: BTreeSet<(usize, usize)>,
     /// Of somebody who plays with the world.
-    pub(crate) ears: Option<Box<Ears>>,
+    pub(crate) observer: Option<Box<Observer>>,
     pub(crate) framed: bool,
     pub damage: Damage,
     pub(crate) counts_bytes: bool,
@@ -119,7 +119,7 @@ impl World {
             log: EventLog::new(config.traced),
             partition: None,
             cuts: BTreeSet::new(),
-            ears: None,
+            observer: None,
             framed: config.framed,
             damage: Damage::new(config.seed),
             counts_bytes: config.counts_bytes || transit.counts_bytes(),

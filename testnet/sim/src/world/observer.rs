@@ -44,7 +44,7 @@ impl NewsQueue {
 }
 
 #[derive(Debug)]
-pub(crate) struct Ears {
+pub(crate) struct Observer {
     pub news: NewsQueue,
     /// The last ones of each node, the oldest first.
     pub letters: Vec<VecDeque<Letter>>,
@@ -61,13 +61,13 @@ pub(crate) struct Reading {
     pub refused: Option<Refused>,
 }
 
-impl Ears {
-    pub fn new(hosts: usize) -> Ears {
+impl Observer {
+    pub fn new(hosts: usize) -> Observer {
         let letters = vec![VecDeque::new(); hosts];
-        Ears { news: NewsQueue::default(), letters, followed: Vec::new(), calls: Vec::new(), reading: None }
+        Observer { news: NewsQueue::default(), letters, followed: Vec::new(), calls: Vec::new(), reading: None }
     }
 
-    pub fn hear(&mut self, now: VirtualTime, node: usize, event: &NodeEvent) {
+    pub fn note_event(&mut self, now: VirtualTime, node: usize, event: &NodeEvent) {
         match event {
             NodeEvent::TipChanged { .. } if self.followed.contains(&node) => self.calls.push(Callback::HasNewTip(node)),
             NodeEvent::TransactionAccepted { txid, .. } => {
@@ -84,7 +84,7 @@ impl Ears {
     }
 
     /// A node ends a connection. If it does so because of the message that it reads, it has refused that.
-    pub fn hear_end(&mut self, reason: &DisconnectReason) {
+    pub fn note_disconnect(&mut self, reason: &DisconnectReason) {
         if let DisconnectReason::Violation { violation } = reason {
             self.refuse(Refused::from_violation(violation));
         }

@@ -28,8 +28,8 @@ impl World {
                 self.log.note(self.now, host, "disconnect", reason.to_string().as_bytes());
                 self.log.trace(self.now, host, || format!("disconnects {peer}: {reason}"));
                 checkers::check_disconnect(self, host, peer, &reason);
-                if let Some(ears) = &mut self.ears {
-                    ears.hear_end(&reason);
+                if let Some(observer) = &mut self.observer {
+                    observer.note_disconnect(&reason);
                 }
                 self.close(host, peer);
             }
@@ -42,8 +42,8 @@ impl World {
                 if let Some(observations) = &mut self.observations {
                     observations.note(self.now, host, &event);
                 }
-                if let Some(ears) = &mut self.ears {
-                    ears.hear(self.now, host, &event);
+                if let Some(observer) = &mut self.observer {
+                    observer.note_event(self.now, host, &event);
                 }
             }
             Output::Halt { reason, .. } => self.violations.push(format!("host {host} halts: {reason}")),
@@ -77,8 +77,8 @@ impl World {
         let to_honest = !self.corrupted || self.hosts[receiver].is_honest();
         self.log.trace(self.now, host, || format!("sends {} to {peer}", message.kind()));
         self.messages.note(&message);
-        if let Some(ears) = &mut self.ears {
-            ears.note_sent(self.now, host, receiver, &message);
+        if let Some(observer) = &mut self.observer {
+            observer.note_sent(self.now, host, receiver, &message);
         }
         let bytes = if bulk || self.counts_bytes { self.size_on_line(&message) } else { 0 };
         let traffic = &mut self.hosts[host].traffic;
@@ -138,12 +138,12 @@ impl World {
         if let Some((number, _)) = connection_of(peer)
             && self.remove_connection(host, number)
         {
-            self.hang_up(host, number);
+            self.close_end(host, number);
         }
     }
 
     /// Closes a host's end of a connection, and tells the other end.
-    pub(crate) fn hang_up(&mut self, host: usize, number: u32) {
+    pub(crate) fn close_end(&mut self, host: usize, number: u32) {
         if let Some(connection) = self.connection_mut(number) {
             let end = connection.end_at(host);
             connection.ends[end].open = false;
@@ -197,7 +197,7 @@ impl World {
         self.log.trace(self.now, host, || "crashes".to_owned());
         self.note_running(host, false);
         for number in self.hosts[host].crash() {
-            self.hang_up(host, number);
+            self.close_end(host, number);
         }
     }
 }

@@ -11,34 +11,34 @@ use tally_primitives::transaction::Transaction;
 use crate::events::VirtualTime;
 use crate::network::address::address_of;
 use crate::world::news::{Alarm, Callback, Letter, News, What};
-use crate::world::observer::Ears;
+use crate::world::observer::Observer;
 use crate::world::{Next, World};
 
 impl World {
     /// From here on the world collects news and calls its player back.
     pub(crate) fn start_observer(&mut self) {
-        self.ears = Some(Box::new(Ears::new(self.hosts.len())));
+        self.observer = Some(Box::new(Observer::new(self.hosts.len())));
     }
 
     /// Calls the player back when one of these hosts has a new tip.
     pub(crate) fn follow(&mut self, hosts: impl IntoIterator<Item = usize>) {
-        if let Some(ears) = &mut self.ears {
-            ears.followed = hosts.into_iter().collect();
+        if let Some(observer) = &mut self.observer {
+            observer.followed = hosts.into_iter().collect();
         }
     }
 
     pub(crate) fn letters(&self, host: usize) -> impl Iterator<Item = &Letter> {
-        let letters = self.ears.as_ref().and_then(|ears| ears.letters.get(host));
+        let letters = self.observer.as_ref().and_then(|observer| observer.letters.get(host));
         letters.into_iter().flatten()
     }
 
     pub(crate) fn take_news(&mut self) -> Vec<News> {
-        self.ears.as_mut().map(|ears| ears.news.take()).unwrap_or_default()
+        self.observer.as_mut().map(|observer| observer.news.take()).unwrap_or_default()
     }
 
     pub(crate) fn collect_news(&mut self, wanted: bool) {
-        if let Some(ears) = &mut self.ears {
-            ears.news.is_closed = !wanted;
+        if let Some(observer) = &mut self.observer {
+            observer.news.is_closed = !wanted;
         }
     }
 
@@ -54,8 +54,8 @@ impl World {
     /// Lets time pass until `end`, or until the player must act. Returns the calls; there are none at the end.
     pub(crate) fn run_to_call(&mut self, end: VirtualTime) -> Vec<Callback> {
         loop {
-            if let Some(ears) = self.ears.as_mut().filter(|ears| !ears.calls.is_empty()) {
-                return std::mem::take(&mut ears.calls);
+            if let Some(observer) = self.observer.as_mut().filter(|observer| !observer.calls.is_empty()) {
+                return std::mem::take(&mut observer.calls);
             }
             if !self.step(end) {
                 return Vec::new();
@@ -68,14 +68,14 @@ impl World {
     }
 
     pub(crate) fn ring(&mut self, alarm: Alarm) {
-        if let Some(ears) = &mut self.ears {
-            ears.calls.push(Callback::Rings(alarm));
+        if let Some(observer) = &mut self.observer {
+            observer.calls.push(Callback::Rings(alarm));
         }
     }
 
     pub(crate) fn tell(&mut self, what: What) {
-        if let Some(ears) = &mut self.ears {
-            ears.news.add(self.now, what);
+        if let Some(observer) = &mut self.observer {
+            observer.news.add(self.now, what);
         }
     }
 
