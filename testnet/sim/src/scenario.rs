@@ -135,7 +135,7 @@ impl Scenario {
             blocks: world.blocks_mined(),
             height: world.height(0),
             payments: world.payments(),
-            forged: world.forged_headers,
+            forged: world.forged_headers(),
             trace: world.log().lines().to_vec(),
         }
     }

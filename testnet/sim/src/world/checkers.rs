@@ -1,87 +1,23 @@
-//! What must hold in every world: work and supply after every call of a node, limits of memory and traffic, and
-//! agreement when all is quiet. The checkers know nothing of how a node works inside and look only at results, so they
-//! cannot repeat its mistakes. Hostile hosts may end in any state.
+//! What must hold at the end of every world: agreement when all is quiet, valid chains, and limits of memory and
+//! traffic. The checkers know nothing of how a node works inside and look only at results, so they cannot repeat its
+//! mistakes. Hostile hosts may end in any state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tally_consensus::subsidy::subsidy;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::coins::CoinSetHash;
 use tally_node_core::chain::store::CoinStats;
 use tally_node_core::node::Node;
 use tally_node_core::node::limits::{MAX_ADDRESS_BOOK, MAX_ORPHANS_PER_PEER};
-use tally_node_core::node::peers::connection::DisconnectReason;
-use tally_node_core::node::peers::peer::PeerId;
 use tally_node_core::validator::Validator;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
-use tally_primitives::units::{Amount, Height, Timestamp};
+use tally_primitives::units::Timestamp;
 
-use crate::network::connection::connection_of;
 use crate::world::World;
 use crate::world::host::Host;
-
-/// After every call of a node: its chain's work has not decreased, and exactly the coins exist that the rules have
-/// created.
-pub(crate) fn check_host(world: &mut World, host: usize) {
-    let Some(node) = world.hosts[host].node.as_ref() else {
-        return;
-    };
-    let tip = node.chain().tip();
-    if tip.work == world.hosts[host].work {
-        return;
-    }
-    let mut found = Vec::new();
-    if tip.work < world.hosts[host].work {
-        found.push(format!("host {host}: the work of its chain decreased at height {}", tip.height));
-    }
-    let stats = node.chain().coin_stats();
-    let supply = world.supply.at(&world.params, tip.height);
-    if Some(stats.total) != supply {
-        found.push(format!("host {host}: {} TALLY exist at height {}, not {supply:?}", stats.total, tip.height));
-    }
-    world.hosts[host].work = tip.work;
-    world.violations.append(&mut found);
-}
-
-/// Nobody may accuse an honest host of breaking a rule. Where lines damage messages, accusations are only counted.
-pub(crate) fn check_disconnect(world: &mut World, host: usize, peer: PeerId, reason: &DisconnectReason) {
-    let DisconnectReason::Violation { violation } = reason else {
-        return;
-    };
-    let accused = connection_of(peer).and_then(|(number, end)| Some(world.connection(number)?.ends[1 - end].host));
-    if let Some(accused) = accused.filter(|accused| world.hosts[*accused].is_honest()) {
-        if world.damage.flipped > 0 {
-            world.damage.accused += 1;
-            return;
-        }
-        world.violations.push(format!("host {host} accuses host {accused}, which is honest: {violation}"));
-    }
-}
-
-/// The supply at each height: allocations and all subsidies so far. Every miner here claims all that the rules allow.
-#[derive(Debug, Default)]
-pub(crate) struct Supply {
-    by_height: Vec<Amount>,
-}
-
-impl Supply {
-    fn at(&mut self, params: &Params, height: Height) -> Option<Amount> {
-        let wanted = usize::try_from(height.get()).ok()?;
-        if self.by_height.is_empty() {
-            let allocations = params.allocations.iter().map(|allocation| allocation.value);
-            self.by_height.push(Amount::checked_sum(allocations)?);
-        }
-        while self.by_height.len() <= wanted {
-            let next = Height::new(u32::try_from(self.by_height.len()).ok()?);
-            let before = *self.by_height.last()?;
-            self.by_height.push(before.checked_add(subsidy(params, next))?);
-        }
-        self.by_height.get(wanted).copied()
-    }
-}
 
 fn honest(world: &World) -> impl Iterator<Item = (usize, &Host)> {
     world.hosts.iter().enumerate().filter(|(_, machine)| machine.is_honest())
@@ -254,7 +190,7 @@ pub fn bounds(world: &World) -> Vec<String> {
 
 fn memory(world: &World, node: &Node) -> Vec<String> {
     let peers = node.sync_progress().peers + 1;
-    let headers = 1 + world.blocks + world.forged_headers;
+    let headers = 1 + world.blocks_mined() + world.forged_headers();
     let held = [
         ("headers", node.chain().index().len() as u64, headers),
         ("addresses", node.address_book().iter().count() as u64, MAX_ADDRESS_BOOK as u64),
@@ -267,8 +203,8 @@ fn memory(world: &World, node: &Node) -> Vec<String> {
 
 /// What a host may have sent over its connections: on each everything, with announcements, [`REPEATS`] times.
 fn allowed_bytes(world: &World, connections: u64) -> u64 {
-    let things = world.blocks + world.forged_headers + world.payments() as u64;
-    let content = world.block_bytes + world.payment_bytes + things * ANNOUNCEMENT_BYTES;
+    let things = world.blocks_mined() + world.forged_headers() + world.payments() as u64;
+    let content = world.statistics.content_bytes() + things * ANNOUNCEMENT_BYTES;
     let pings = world.now().as_millis() / PING_EVERY_MS * PING_BYTES;
     (connections + 1) * (CONNECTION_BYTES + REPEATS * content + pings)
 }

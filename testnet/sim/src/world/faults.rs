@@ -24,8 +24,8 @@ impl World {
     }
 
     pub(crate) fn split(&mut self, partition: Partition) {
-        self.log.note(self.now, 0, "split", &[]);
-        self.log.trace(self.now, 0, || format!("{partition:?}"));
+        self.timeline.note(0, "split", &[]);
+        self.timeline.trace(0, || format!("{partition:?}"));
         if partition.kind == PartitionKind::Break {
             self.break_connections(|a, b| partition.separates(a, b));
         }
@@ -44,8 +44,8 @@ impl World {
     }
 
     pub(crate) fn heal(&mut self) {
-        self.log.note(self.now, 0, "heal", &[]);
-        self.log.trace(self.now, 0, || "the network is whole again".to_owned());
+        self.timeline.note(0, "heal", &[]);
+        self.timeline.trace(0, || "the network is whole again".to_owned());
         if self.partition.take().is_none() {
             return;
         }
@@ -107,14 +107,14 @@ impl World {
         if machine.node.is_some() {
             return;
         }
-        self.log.note(self.now, host, "start", &machine.starts.to_le_bytes());
-        self.log.trace(self.now, host, || "starts".to_owned());
+        self.timeline.note(host, "start", &machine.starts.to_le_bytes());
+        self.timeline.trace(host, || "starts".to_owned());
         match machine.start(now) {
             Ok(()) => {
                 self.note_running(host, true);
                 self.pump(host);
             }
-            Err(error) => self.violations.push(format!("host {host} does not start on its own store: {error}")),
+            Err(error) => self.invariants.report(format!("host {host} does not start on its own store: {error}")),
         }
     }
 
@@ -139,10 +139,10 @@ impl World {
     /// Heals the network, starts every node, and stops miners, payments and hostile owners. From now on the world must
     /// become quiet.
     pub fn calm(&mut self) {
-        self.stop_mining();
-        self.payments_mean_ms = None;
-        // Hosts that withhold or repeat go on doing so.
-        self.mischief_allowed = false;
+        self.mining.stop();
+        self.payments.stop();
+        self.mischief.stop();
+
         self.heal();
         for host in 0..self.hosts.len() {
             self.hosts[host].death = None;

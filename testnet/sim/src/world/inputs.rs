@@ -10,35 +10,28 @@ use crate::world::World;
 use crate::world::news::{Item, Letter, Refused, Way, What};
 use crate::world::observer::{Reading, block_in};
 
-/// A node that asks for this many ticks at the same instant will never stop asking.
-const MAX_TICKS_AT_ONCE: u32 = 10_000;
-
 /// Callers have ports above those that hosts listen on.
 const FIRST_CALLER_PORT: u16 = 20_000;
 const CALLER_PORTS: u32 = 40_000;
 
 impl World {
     /// Lets a node do what is due now, unless it has put that off in the meantime.
-    pub(crate) fn tick(&mut self, host: usize) {
+    pub(super) fn tick(&mut self, host: usize) {
         let machine = &mut self.hosts[host];
-        if machine.tick_at != Some(self.now) {
+        if machine.tick_at != Some(self.timeline.now()) {
             return;
         }
         machine.tick_at = None;
-        self.steps += 1;
-        let (at, last, count) = self.ticks_at_once;
-        let count = if (at, last) == (self.now, host) { count + 1 } else { 1 };
-        self.ticks_at_once = (self.now, host, count);
-        if count == MAX_TICKS_AT_ONCE {
-            self.violations.push(format!("host {host} spins: {count} ticks without time passing"));
-        } else if count < MAX_TICKS_AT_ONCE {
-            self.log.note(self.now, host, "tick", &[]);
+        self.statistics.note_step();
+
+        if self.invariants.allow_tick(self.timeline.now(), host) {
+            self.timeline.note(host, "tick", &[]);
             self.with_node(host, Node::tick);
         }
     }
 
     pub(crate) fn call_failed(&mut self, host: usize, address: std::net::SocketAddr) {
-        self.log.note(self.now, host, "call failed", &address.port().to_le_bytes());
+        self.timeline.note(host, "call failed", &address.port().to_le_bytes());
         self.with_node(host, |node, now| node.handle_dial_failed(now, address));
     }
 
@@ -62,7 +55,7 @@ impl World {
         }
         self.hosts[host].connections.push(number);
         self.hosts[host].traffic.connections += 1;
-        self.log.note(self.now, host, "open", &number.to_le_bytes());
+        self.timeline.note(host, "open", &number.to_le_bytes());
         let mut address = address_of(other);
         let direction = if end == 0 { Direction::Outbound } else { Direction::Inbound };
         if direction == Direction::Inbound {
@@ -112,7 +105,7 @@ impl World {
         };
         let (here, sender) = (connection.ends[end].host, connection.ends[1 - end].host);
         let all_read = bulk && connection.ends[end].note_read(bytes);
-        self.log.note(self.now, here, message.kind().name(), &number.to_le_bytes());
+        self.timeline.note(here, message.kind().name(), &number.to_le_bytes());
         let (peer, sender_peer) = (peer_id(number, end), peer_id(number, 1 - end));
         match self.observer {
             None => self.read_message(here, peer, message),
@@ -134,7 +127,7 @@ impl World {
             observer.reading = Some(Reading { sender, accepted: false, refused: None });
         }
         self.read_message(host, peer, message.clone());
-        let (clock, now) = (self.host_time(host), self.now);
+        let (clock, now) = (self.host_time(host), self.timeline.now());
         let node = self.hosts.get(host).and_then(|machine| machine.node.as_ref());
         let Some((observer, reading)) =
             self.observer.as_mut().and_then(|observer| observer.reading.take().map(|reading| (observer, reading)))

@@ -31,7 +31,7 @@ impl World {
 
         self.kill(miner);
         if self.pay_at_the_earliest(payer).is_none() {
-            self.violations.push(format!("host {payer} refuses a payment that has just become final"));
+            self.invariants.report(format!("host {payer} refuses a payment that has just become final"));
         }
         self.start(miner);
         self.run(3 * PAUSE_MS);

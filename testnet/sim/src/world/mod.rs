@@ -11,6 +11,7 @@ mod faults;
 pub mod host;
 pub mod hostile;
 mod inputs;
+mod invariants;
 mod late_joiner;
 pub mod news;
 mod observer;
@@ -32,16 +33,18 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
 
-use crate::events::{EventLog, EventQueue, VirtualTime, short};
+use crate::events::{EventLog, VirtualTime, short};
 use crate::network::connection::{Connection, Damage, Packet, peer_id};
 use crate::network::packet::Slab;
 use crate::network::{Partition, Transit};
-use crate::world::checkers::Supply;
 use crate::world::host::Host;
+use crate::world::hostile::Mischief;
+use crate::world::invariants::Invariants;
 use crate::world::news::What;
 use crate::world::observer::Observer;
-use crate::world::timeline::Next;
-use crate::world::traffic::Payer;
+use crate::world::statistics::Statistics;
+use crate::world::timeline::{Next, Timeline};
+use crate::world::traffic::{Mining, Payments};
 
 pub use crate::world::config::WorldConfig;
 pub use crate::world::host::Death;
@@ -54,14 +57,17 @@ pub struct World {
     pub(crate) params: Arc<Params>,
     /// What right clocks showed at the beginning.
     pub(crate) start: Timestamp,
-    pub(crate) now: VirtualTime,
     pub(crate) hosts: Vec<Host>,
     /// By number. A number is never used again.
     pub(crate) connections: Vec<Option<Box<Connection>>>,
     pub(crate) packets: Slab<Packet>,
-    pub(crate) queue: EventQueue<Next>,
     pub random: Random,
-    pub(crate) log: EventLog,
+    timeline: Timeline,
+    mining: Mining,
+    payments: Payments,
+    mischief: Mischief,
+    statistics: Statistics,
+    invariants: Invariants,
     pub(crate) transit: Transit,
     pub(crate) partition: Option<Partition>,
     /// Pairs of hosts that cannot reach each other, the lower one first.
@@ -71,27 +77,8 @@ pub struct World {
     pub(crate) framed: bool,
     pub damage: Damage,
     pub(crate) counts_bytes: bool,
-    pub(crate) violations: Vec<String>,
-    pub(crate) supply: Supply,
-    pub(crate) messages: MessageCounts,
-    pub(crate) observations: Option<Observations>,
-    pub(crate) miners: Vec<Miner>,
-    pub(crate) payer: Payer,
-    /// Mean time between payments. `None` if nobody pays.
-    pub(crate) payments_mean_ms: Option<u64>,
-    pub(crate) mining: bool,
     /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
     pub submits_after_ms: Option<u64>,
-    pub(crate) mischief_allowed: bool,
-    /// Whether any host has a hostile owner.
-    pub(crate) corrupted: bool,
-    pub(crate) blocks: u64,
-    pub(crate) block_bytes: u64,
-    pub(crate) payment_bytes: u64,
-    pub(crate) forged_headers: u64,
-    steps: u64,
-    /// The host that had the last tick, when, and how many in a row.
-    ticks_at_once: (VirtualTime, usize, u32),
 }
 
 impl World {
@@ -107,16 +94,18 @@ impl World {
         let running = hosts.len() - config.idle;
         let transit = Transit::new(config.network);
         let mut world = World {
-            payer: Payer::new(params.clone()),
+            timeline: Timeline::new(config.traced),
+            mining: Mining::default(),
+            payments: Payments::new(params.clone()),
+            mischief: Mischief::default(),
+            statistics: Statistics::new(config.observed),
+            invariants: Invariants::new(params.clone()),
             params,
             start,
-            now: VirtualTime::ZERO,
             hosts,
             connections: Vec::new(),
             packets: Slab::default(),
-            queue: EventQueue::default(),
             random,
-            log: EventLog::new(config.traced),
             partition: None,
             cuts: BTreeSet::new(),
             observer: None,
@@ -124,22 +113,7 @@ impl World {
             damage: Damage::new(config.seed),
             counts_bytes: config.counts_bytes || transit.counts_bytes(),
             transit,
-            violations: Vec::new(),
-            supply: Supply::default(),
-            messages: MessageCounts::default(),
-            observations: config.observed.then(Observations::default),
-            miners: Vec::new(),
-            payments_mean_ms: None,
-            mining: false,
             submits_after_ms: None,
-            mischief_allowed: false,
-            corrupted: false,
-            blocks: 0,
-            block_bytes: 0,
-            payment_bytes: 0,
-            forged_headers: 0,
-            steps: 0,
-            ticks_at_once: (VirtualTime::ZERO, 0, 0),
         };
         for host in 0..running {
             world.start(host);
@@ -148,7 +122,7 @@ impl World {
     }
 
     pub fn now(&self) -> VirtualTime {
-        self.now
+        self.timeline.now()
     }
 
     pub fn hosts(&self) -> &[Host] {
@@ -166,29 +140,27 @@ impl World {
     /// The number of events so far: messages that arrived, ticks that a node had asked for, calls and their answers,
     /// blocks found, payments, and what was planned. A tick that the node has put off in the meantime does not count.
     pub fn steps(&self) -> u64 {
-        self.steps
+        self.statistics.steps()
     }
 
     pub fn log(&mut self) -> &mut EventLog {
-        &mut self.log
+        self.timeline.log()
     }
 
     pub fn schedule(&mut self, millis: u64, event: Event) {
-        self.queue.push(self.now.plus_millis(millis), Next::Planned(Box::new(event)));
+        self.timeline.push_after_millis(millis, Next::Planned(Box::new(event)));
     }
 
     pub fn run(&mut self, millis: u64) {
-        let end = self.now.plus_millis(millis);
+        let end = self.timeline.now().plus_millis(millis);
         while self.step(end) {}
     }
 
     /// Lets the next event happen, if it is due by `end`. Otherwise time passes until then.
     pub(crate) fn step(&mut self, end: VirtualTime) -> bool {
-        let Some((at, next)) = self.queue.pop_until(end) else {
-            self.now = self.now.max(end);
+        let Some(next) = self.timeline.advance(end) else {
             return false;
         };
-        self.now = at;
         self.look_ahead();
         self.handle(next);
         true
@@ -207,12 +179,14 @@ impl World {
             let there = &connections.get(*connection as usize)?.as_deref()?.ends[usize::from(*end)];
             Some(hosts.get(there.host)?.node.as_ref()?.is_ready(peer_id(*connection, usize::from(*end))))
         };
-        std::hint::black_box(self.queue.freshly_sorted().filter_map(is_ready).filter(|ready| *ready).count());
+        std::hint::black_box(self.timeline.upcoming().filter_map(is_ready).filter(|ready| *ready).count());
     }
 
     fn handle(&mut self, next: Next) {
         // A tick counts itself if it is still wanted.
-        self.steps += u64::from(!matches!(next, Next::Tick { .. }));
+        if !matches!(next, Next::Tick { .. }) {
+            self.statistics.note_step();
+        }
         match next {
             Next::Arrive { connection, end, packet } => {
                 if let Some(packet) = self.packets.remove(packet) {
@@ -251,19 +225,25 @@ impl World {
             self.carry_out(host, output);
             self.count_output(host);
         }
-        checkers::check_host(self, host);
+        let machine = &mut self.hosts[host];
+        if let Some(node) = &machine.node
+            && node.chain().tip().work != machine.work
+        {
+            self.invariants.check_new_tip(host, node.chain(), machine.work);
+            machine.work = node.chain().tip().work;
+        }
         let machine = &mut self.hosts[host];
         if let Some(due) = machine.node.as_ref().and_then(Node::next_timeout) {
-            let due = machine.clock.when(due).max(self.now);
-            if machine.tick_at.is_none_or(|scheduled| scheduled > due || scheduled < self.now) {
+            let due = machine.clock.when(due).max(self.timeline.now());
+            if machine.tick_at.is_none_or(|scheduled| scheduled > due || scheduled < self.timeline.now()) {
                 machine.tick_at = Some(due);
-                self.queue.push(due, Next::Tick { host: short(host) });
+                self.timeline.push(due, Next::Tick { host: short(host) });
             }
         }
     }
 
     pub(crate) fn host_time(&self, host: usize) -> Timestamp {
-        self.hosts.get(host).map_or(self.start, |machine| machine.clock.read(self.now))
+        self.hosts.get(host).map_or(self.start, |machine| machine.clock.read(self.timeline.now()))
     }
 
     pub(crate) fn connection(&self, number: u32) -> Option<&Connection> {
@@ -282,15 +262,27 @@ impl World {
 
 impl World {
     pub fn violations(&self) -> &[String] {
-        &self.violations
+        self.invariants.violations()
     }
 
     pub fn messages(&self) -> &MessageCounts {
-        &self.messages
+        self.statistics.messages()
     }
 
     pub fn observations(&self) -> Option<&Observations> {
-        self.observations.as_ref()
+        self.statistics.observations()
+    }
+
+    pub fn blocks_mined(&self) -> u64 {
+        self.statistics.blocks()
+    }
+
+    pub fn payments(&self) -> usize {
+        self.payments.accepted_count()
+    }
+
+    pub(crate) fn forged_headers(&self) -> u64 {
+        self.statistics.forged_headers()
     }
 
     /// Whether all honest nodes run and have the same tip.
@@ -313,10 +305,7 @@ impl World {
     }
 
     pub(crate) fn note_running(&mut self, host: usize, running: bool) {
-        let at = self.now;
-        if let Some(observations) = &mut self.observations {
-            observations.running.push(Seen { at, host, what: running });
-        }
+        self.statistics.note_running(self.timeline.now(), host, running);
         self.tell(if running { What::Started { node: host } } else { What::Died { node: host } });
     }
 }

@@ -4,6 +4,7 @@
 use tally_node_core::chain::store::ChangeSet;
 use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::node::Output;
+use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::encode;
 use tally_wire::Message;
@@ -13,7 +14,7 @@ use crate::network::Journey;
 use crate::network::address::host_at;
 use crate::network::connection::{Connection, Packet, connection_of};
 use crate::network::packet::pieces;
-use crate::world::{Death, Event, Next, World, checkers};
+use crate::world::{Death, Event, Next, World};
 
 /// Bytes that a frame adds to a message: magic, length, checksum.
 const FRAME_BYTES: usize = 12;
@@ -25,9 +26,9 @@ impl World {
             // Hosts have no names here.
             Output::Dial { target } => target.ip().into_iter().for_each(|address| self.dial(host, address)),
             Output::Disconnect { peer, reason, .. } => {
-                self.log.note(self.now, host, "disconnect", reason.to_string().as_bytes());
-                self.log.trace(self.now, host, || format!("disconnects {peer}: {reason}"));
-                checkers::check_disconnect(self, host, peer, &reason);
+                self.timeline.note(host, "disconnect", reason.to_string().as_bytes());
+                self.timeline.trace(host, || format!("disconnects {peer}: {reason}"));
+                self.check_disconnect(host, peer, &reason);
                 if let Some(observer) = &mut self.observer {
                     observer.note_disconnect(&reason);
                 }
@@ -37,16 +38,14 @@ impl World {
             // Hosts know from their configuration which peers to call.
             Output::ResolveSeeds { .. } | Output::KeepAddresses { .. } => {}
             Output::Emit(event) => {
-                self.log.note(self.now, host, "event", &encode_event(&event));
-                self.log.trace(self.now, host, || format!("{event:?}"));
-                if let Some(observations) = &mut self.observations {
-                    observations.note(self.now, host, &event);
-                }
+                self.timeline.note(host, "event", &encode_event(&event));
+                self.timeline.trace(host, || format!("{event:?}"));
+                self.statistics.note_event(self.timeline.now(), host, &event);
                 if let Some(observer) = &mut self.observer {
-                    observer.note_event(self.now, host, &event);
+                    observer.note_event(self.timeline.now(), host, &event);
                 }
             }
-            Output::Halt { reason, .. } => self.violations.push(format!("host {host} halts: {reason}")),
+            Output::Halt { reason, .. } => self.invariants.report(format!("host {host} halts: {reason}")),
         }
     }
 
@@ -74,11 +73,11 @@ impl World {
             connection.ends[1 - end].note_sent();
         }
         let receiver = connection.ends[1 - end].host;
-        let to_honest = !self.corrupted || self.hosts[receiver].is_honest();
-        self.log.trace(self.now, host, || format!("sends {} to {peer}", message.kind()));
-        self.messages.note(&message);
+        let to_honest = self.mischief.are_all_honest() || self.hosts[receiver].is_honest();
+        self.timeline.trace(host, || format!("sends {} to {peer}", message.kind()));
+        self.statistics.note_message(&message);
         if let Some(observer) = &mut self.observer {
-            observer.note_sent(self.now, host, receiver, &message);
+            observer.note_sent(self.timeline.now(), host, receiver, &message);
         }
         let bytes = if bulk || self.counts_bytes { self.size_on_line(&message) } else { 0 };
         let traffic = &mut self.hosts[host].traffic;
@@ -105,10 +104,10 @@ impl World {
         };
         let (from, receiver) = (connection.ends[1 - to].host, connection.ends[to].host);
         let journey = Journey { from, to: receiver, one_way_micros: connection.one_way_micros, bytes };
-        let at = self.transit.arrival(self.now, journey, &mut self.random);
+        let at = self.transit.arrival(self.timeline.now(), journey, &mut self.random);
         let at = connection.ends[to].in_order(at);
         let packet = self.packets.insert(packet);
-        self.queue.push(at, Next::Arrive { connection: number, end: to == 1, packet });
+        self.timeline.push(at, Next::Arrive { connection: number, end: to == 1, packet });
     }
 
     pub(super) fn are_apart(&self, a: usize, b: usize) -> bool {
@@ -121,16 +120,33 @@ impl World {
         let called = host_at(address, self.hosts.len()).filter(|called| *called != host);
         let one_way_micros = called.map_or(0, |called| 1_000 * self.transit.network().latency.between(host, called));
         let reachable = called.filter(|called| !self.are_apart(host, *called) && self.hosts[*called].node.is_some());
-        let there = self.now.plus_micros(one_way_micros);
+        let there = self.timeline.now().plus_micros(one_way_micros);
         let back = there.plus_micros(one_way_micros);
         let Some(called) = reachable else {
             let failed = Box::new(Event::CallFailed { host, address });
-            return self.queue.push(back, Next::Planned(failed));
+            return self.timeline.push(back, Next::Planned(failed));
         };
         let number = short(self.connections.len());
-        self.connections.push(Some(Box::new(Connection::new(host, called, one_way_micros, self.now))));
-        self.queue.push(there, Next::Open { connection: number, end: true });
-        self.queue.push(back, Next::Open { connection: number, end: false });
+        self.connections.push(Some(Box::new(Connection::new(host, called, one_way_micros, self.timeline.now()))));
+        self.timeline.push(there, Next::Open { connection: number, end: true });
+        self.timeline.push(back, Next::Open { connection: number, end: false });
+    }
+
+    /// Nobody may accuse an honest host of breaking a rule. Where lines damage messages, accusations are only counted.
+    fn check_disconnect(&mut self, host: usize, peer: PeerId, reason: &DisconnectReason) {
+        let DisconnectReason::Violation { violation } = reason else {
+            return;
+        };
+        let accused = connection_of(peer).and_then(|(number, end)| Some(self.connection(number)?.ends[1 - end].host));
+        let Some(accused) = accused.filter(|accused| self.hosts[*accused].is_honest()) else {
+            return;
+        };
+
+        if self.damage.flipped > 0 {
+            self.damage.accused += 1;
+        } else {
+            self.invariants.report(format!("host {host} accuses host {accused}, which is honest: {violation}"));
+        }
     }
 
     /// A node closes a connection. What it sent before still arrives, and then the other side notices.
@@ -170,7 +186,7 @@ impl World {
             _ => machine.disk.apply(changes),
         };
         if let Err(error) = written {
-            self.violations.push(format!("host {host}: {error}"));
+            self.invariants.report(format!("host {host}: {error}"));
         }
         if let Some(Death::InCommit { .. }) = self.hosts[host].death {
             self.kill(host);
@@ -193,8 +209,8 @@ impl World {
         if self.hosts[host].node.is_none() {
             return;
         }
-        self.log.note(self.now, host, "crash", &[]);
-        self.log.trace(self.now, host, || "crashes".to_owned());
+        self.timeline.note(host, "crash", &[]);
+        self.timeline.trace(host, || "crashes".to_owned());
         self.note_running(host, false);
         for number in self.hosts[host].crash() {
             self.close_end(host, number);

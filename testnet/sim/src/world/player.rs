@@ -44,7 +44,7 @@ impl World {
 
     /// Makes an action of the player a part of the hash over all events.
     pub(crate) fn log_action(&mut self, words: &str) {
-        self.log.note(self.now, 0, "act", words.as_bytes());
+        self.timeline.note(0, "act", words.as_bytes());
     }
 
     pub(crate) fn network(&self) -> &crate::network::Network {
@@ -64,7 +64,7 @@ impl World {
     }
 
     pub(crate) fn set_alarm(&mut self, after_micros: u64, alarm: Alarm) {
-        self.queue.push(self.now.plus_micros(after_micros), Next::Ring(alarm));
+        self.timeline.push_after_micros(after_micros, Next::Ring(alarm));
     }
 
     pub(crate) fn ring(&mut self, alarm: Alarm) {
@@ -75,7 +75,7 @@ impl World {
 
     pub(crate) fn tell(&mut self, what: What) {
         if let Some(observer) = &mut self.observer {
-            observer.news.add(self.now, what);
+            observer.news.add(self.timeline.now(), what);
         }
     }
 

@@ -1,10 +1,15 @@
-//! What can happen next.
+//! The clock of a world, the events that are still to come, and the log of those that have happened.
+//!
+//! Virtual time jumps from event to event, so an hour without traffic costs nothing. Events are ordered by time, and
+//! equal times by when they were scheduled. Nothing else decides what happens first, so a seed gives the same world
+//! every time.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tally_primitives::block::Block;
 
+use crate::events::{EventLog, EventQueue, VirtualTime};
 use crate::network::Partition;
 use crate::world::host::Death;
 use crate::world::news::Alarm;
@@ -38,7 +43,7 @@ pub enum Event {
 /// What the queue holds. Small, since an entry is moved a few times. A packet, a call or the answer to one comes to an
 /// end of a connection: to end 1 if `end` is true.
 #[derive(Debug)]
-pub(crate) enum Next {
+pub(super) enum Next {
     Arrive { connection: u32, end: bool, packet: u32 },
     Open { connection: u32, end: bool },
     Tick { host: u32 },
@@ -47,4 +52,62 @@ pub(crate) enum Next {
     Mischief { host: u32 },
     Ring(Alarm),
     Planned(Box<Event>),
+}
+
+pub(super) struct Timeline {
+    now: VirtualTime,
+    queue: EventQueue<Next>,
+    log: EventLog,
+}
+
+impl Timeline {
+    pub fn new(traced: bool) -> Timeline {
+        Timeline { now: VirtualTime::ZERO, queue: EventQueue::default(), log: EventLog::new(traced) }
+    }
+
+    pub fn now(&self) -> VirtualTime {
+        self.now
+    }
+
+    pub fn push(&mut self, at: VirtualTime, next: Next) {
+        self.queue.push(at, next);
+    }
+
+    pub fn push_after_millis(&mut self, millis: u64, next: Next) {
+        self.push(self.now.plus_millis(millis), next);
+    }
+
+    pub fn push_after_micros(&mut self, micros: u64, next: Next) {
+        self.push(self.now.plus_micros(micros), next);
+    }
+
+    /// Moves the clock to the next event and returns it. If none is due by `end`, the clock moves to `end`.
+    pub fn advance(&mut self, end: VirtualTime) -> Option<Next> {
+        let Some((at, next)) = self.queue.pop_until(end) else {
+            self.now = self.now.max(end);
+            return None;
+        };
+
+        self.now = at;
+        Some(next)
+    }
+
+    /// See [`EventQueue::freshly_sorted`].
+    pub fn upcoming(&mut self) -> impl Iterator<Item = &Next> {
+        self.queue.freshly_sorted()
+    }
+
+    /// Adds something that happens now to the hash over all events.
+    pub fn note(&mut self, host: usize, what: &str, detail: &[u8]) {
+        self.log.note(self.now, host, what, detail);
+    }
+
+    /// Adds a line to the trace. The hash does not depend on it.
+    pub fn trace(&mut self, host: usize, line: impl FnOnce() -> String) {
+        self.log.trace(self.now, host, line);
+    }
+
+    pub fn log(&mut self) -> &mut EventLog {
+        &mut self.log
+    }
 }

@@ -1,4 +1,4 @@
-//! Traffic: miners, and somebody who pays.
+//! When miners find blocks, and when and with which coins somebody pays.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -30,6 +30,77 @@ impl Miner {
     }
 }
 
+/// The miners of a world. A miner is known by its index.
+#[derive(Default)]
+pub(super) struct Mining {
+    miners: Vec<Miner>,
+    is_running: bool,
+}
+
+impl Mining {
+    pub fn start(&mut self, miners: Vec<Miner>) {
+        self.miners = miners;
+        self.is_running = true;
+    }
+
+    pub fn stop(&mut self) {
+        self.is_running = false;
+    }
+
+    /// The host on which a miner finds its block. `None` if mining has stopped since the block was scheduled.
+    pub fn host_of(&self, miner: usize) -> Option<usize> {
+        self.is_running.then(|| self.miners[miner].host)
+    }
+
+    /// In microseconds: with several blocks a second, whole milliseconds would change the results.
+    pub fn micros_to_next_block(&self, miner: usize, random: &mut Random) -> u64 {
+        random.exponential(self.miners[miner].mean_ms.saturating_mul(1_000))
+    }
+}
+
+/// The random payments of a world.
+pub(super) struct Payments {
+    payer: Payer,
+    /// Mean time between payments. `None` if nobody pays.
+    mean_ms: Option<u64>,
+}
+
+impl Payments {
+    pub fn new(params: Arc<Params>) -> Payments {
+        Payments { payer: Payer::new(params), mean_ms: None }
+    }
+
+    pub fn start(&mut self, mean_ms: u64) {
+        self.mean_ms = Some(mean_ms);
+    }
+
+    pub fn stop(&mut self) {
+        self.mean_ms = None;
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.mean_ms.is_some()
+    }
+
+    /// `None` if nobody pays.
+    pub fn millis_to_next_payment(&self, random: &mut Random) -> Option<u64> {
+        self.mean_ms.map(|mean_ms| random.exponential(mean_ms))
+    }
+
+    /// See [`Payer::payment`].
+    pub fn draw_payment(&self, node: &Node, random: &mut Random) -> Option<Transaction> {
+        self.payer.payment(node, random)
+    }
+
+    pub fn note_accepted(&mut self, payment: &Transaction) {
+        self.payer.accepted(payment);
+    }
+
+    pub fn accepted_count(&self) -> usize {
+        self.payer.paid
+    }
+}
+
 /// Somebody who spends random coins. The payer does not care whether another node has seen a coin spent, so partitions
 /// lead to double spends, as in real life.
 #[derive(Debug)]
@@ -37,7 +108,7 @@ pub struct Payer {
     params: Arc<Params>,
     coins: VecDeque<(OutPoint, Output)>,
     /// Payments that some node accepted.
-    pub(super) paid: usize,
+    paid: usize,
 }
 
 impl Payer {
