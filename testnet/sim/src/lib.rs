@@ -20,8 +20,8 @@
 //! | module | content |
 //! |---|---|
 //! | [`events`] | virtual time, the queue of events, and the hash over all of them |
-//! | [`network`] | which host calls which, and how long messages travel |
-//! | [`world`] | [`world::World`]: hosts with real nodes, all that can go wrong, and checkers |
+//! | [`network`] | which host calls which, how long messages travel, and where they are dropped |
+//! | [`world`] | [`world::World`]: hosts with real nodes, the loop over events, faults, and checkers |
 //! | [`scenario`] | a network and all that happens to it, from a seed; thousands of them |
 //! | [`play`] | a world that somebody plays with, and links that repeat it |
 //! | [`globe`] | a world of six regions with thousands of nodes |

@@ -1,4 +1,4 @@
-//! Damage on the line. The receiver's decoder notices it, and drops the frame.
+//! Damage on the line. The receiver's decoder notices it and rejects the frame, so its message is lost.
 
 use tally_node_core::input::Random;
 

@@ -26,37 +26,31 @@ pub(crate) fn pieces(magic: u32, message: &Message, random: &mut Random) -> Vec<
     pieces
 }
 
-/// A list whose free places are used again, for packets on their way. An event then needs only the place's number.
-#[derive(Debug)]
-pub(crate) struct Slab<T> {
-    places: Vec<Option<T>>,
+/// The packets on their way. An event holds only a packet's index here, which keeps the event queue small.
+#[derive(Default)]
+pub(super) struct PacketSlab {
+    slots: Vec<Option<Packet>>,
     free: Vec<u32>,
 }
 
-impl<T> Default for Slab<T> {
-    fn default() -> Self {
-        Slab { places: Vec::new(), free: Vec::new() }
-    }
-}
-
-impl<T> Slab<T> {
-    /// Puts something into a free place, and returns its number.
-    pub fn insert(&mut self, thing: T) -> u32 {
+impl PacketSlab {
+    /// Puts a packet into a free slot, and returns its index.
+    pub fn insert(&mut self, packet: Packet) -> u32 {
         match self.free.pop() {
-            Some(place) => {
-                self.places[place as usize] = Some(thing);
-                place
+            Some(index) => {
+                self.slots[index as usize] = Some(packet);
+                index
             }
             None => {
-                self.places.push(Some(thing));
-                short(self.places.len() - 1)
+                self.slots.push(Some(packet));
+                short(self.slots.len() - 1)
             }
         }
     }
 
-    pub fn remove(&mut self, place: u32) -> Option<T> {
-        let thing = self.places.get_mut(place as usize)?.take()?;
-        self.free.push(place);
-        Some(thing)
+    pub fn remove(&mut self, index: u32) -> Option<Packet> {
+        let packet = self.slots.get_mut(index as usize)?.take()?;
+        self.free.push(index);
+        Some(packet)
     }
 }

@@ -28,7 +28,7 @@ pub fn agreement(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     let mut first: Option<(BlockHash, CoinStats)> = None;
     for (host, machine) in honest(world) {
-        let Some(node) = machine.node.as_ref() else {
+        let Some(node) = machine.node() else {
             found.push(format!("host {host} does not run"));
             continue;
         };
@@ -48,10 +48,10 @@ pub fn agreement(world: &World) -> Vec<String> {
 pub fn stores(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (host, machine) in honest(world) {
-        let Some(node) = machine.node.as_ref() else {
+        let Some(node) = machine.node() else {
             continue;
         };
-        let counted = machine.disk.count_coins();
+        let counted = machine.disk().count_coins();
         if counted != node.chain().coin_stats() {
             found.push(format!("host {host}: the store's coins are not those of its node"));
         }
@@ -65,7 +65,7 @@ pub fn stores(world: &World) -> Vec<String> {
 /// The reference validator accepts the chain of every honest node, and ends with the same coins. It also refuses the
 /// stored blocks that these nodes have refused on top of that chain's blocks.
 pub fn validity(world: &World) -> Vec<String> {
-    let nodes = honest(world).filter_map(|(_, machine)| machine.node.as_ref());
+    let nodes = honest(world).filter_map(|(_, machine)| machine.node());
     let chains: Vec<&Chain> = nodes.map(Node::chain).collect();
 
     // Signatures are expensive, so nodes with the same tip and the same rules share one validator.
@@ -120,7 +120,7 @@ fn refused_blocks(chain: &Chain) -> impl Iterator<Item = Arc<Block>> {
 pub fn mempools(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (host, machine) in honest(world) {
-        if let Some(node) = machine.node.as_ref() {
+        if let Some(node) = machine.node() {
             found.extend(mempool(node).into_iter().map(|wrong| format!("host {host}: {wrong}")));
         }
     }
@@ -131,7 +131,7 @@ pub fn mempools(world: &World) -> Vec<String> {
 pub fn confirmation(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (host, machine) in honest(world) {
-        if let Some(entry) = machine.node.as_ref().and_then(|node| node.mempool().oldest()) {
+        if let Some(entry) = machine.node().and_then(|node| node.mempool().oldest()) {
             found.push(format!("host {host}: {} is never confirmed, although blocks have room", entry.txid));
         }
     }
@@ -176,11 +176,11 @@ const ANNOUNCEMENT_BYTES: u64 = 150;
 pub fn bounds(world: &World) -> Vec<String> {
     let mut found = Vec::new();
     for (host, machine) in honest(world) {
-        if let Some(node) = machine.node.as_ref() {
+        if let Some(node) = machine.node() {
             found.extend(memory(world, node).into_iter().map(|wrong| format!("host {host}: {wrong}")));
         }
-        let sent = machine.traffic.honest_bytes;
-        let allowed = allowed_bytes(world, machine.traffic.connections);
+        let sent = machine.traffic().honest_bytes;
+        let allowed = allowed_bytes(world, machine.traffic().connections);
         if sent > allowed {
             found.push(format!("host {host} sent {sent} bytes to honest peers; {allowed} would have been plenty"));
         }

@@ -1,13 +1,17 @@
-//! What goes wrong: partitions, crashes, flipped bits, clocks that somebody sets. And how a world becomes sound again,
-//! so that the checkers can ask whether all nodes agree in the end.
+//! What goes wrong: partitions, cut lines, flipped bits, clocks that somebody sets, and crashes. And how a world
+//! becomes sound again, so that the checkers can ask whether all nodes agree in the end.
 
 use std::sync::Arc;
 
 use tally_primitives::params::Params;
 
 use crate::network::address::address_of;
+use crate::network::connection::Side;
 use crate::network::{Link, Partition, PartitionKind};
-use crate::world::{Death, Event, World};
+use crate::world::World;
+use crate::world::host::Death;
+use crate::world::news::What;
+use crate::world::timeline::Event;
 
 impl World {
     /// Cuts the hosts from `first` on off from the others, now.
@@ -23,51 +27,42 @@ impl World {
         self.run(millis);
     }
 
-    pub(crate) fn split(&mut self, partition: Partition) {
+    pub(super) fn split(&mut self, partition: Partition) {
         self.timeline.note(0, "split", &[]);
         self.timeline.trace(0, || format!("{partition:?}"));
+
         if partition.kind == PartitionKind::Break {
             self.break_connections(|a, b| partition.separates(a, b));
         }
-        self.partition = Some(partition);
+        self.transport.split(partition);
     }
 
-    /// Breaks the connections between hosts that are now apart, the oldest first. Both sides notice, and what was on
-    /// its way is lost.
-    pub(crate) fn break_connections(&mut self, are_apart: impl Fn(usize, usize) -> bool) {
-        for number in self.connection_numbers() {
-            let ends = self.connection(number).map(|connection| &connection.ends);
-            if ends.is_some_and(|[a, b]| are_apart(a.host, b.host)) {
-                self.lose_connection(number, &[0, 1], "the line broke");
-            }
+    /// Breaks the connections between hosts that are now apart, the oldest first. Both sides notice, and the packets
+    /// on their way are dropped.
+    fn break_connections(&mut self, are_apart: impl Fn(usize, usize) -> bool) {
+        for number in self.transport.connections_between(are_apart) {
+            self.lose_connection(number, &Side::BOTH, "the line broke");
         }
     }
 
-    pub(crate) fn heal(&mut self) {
+    pub(super) fn heal(&mut self) {
         self.timeline.note(0, "heal", &[]);
         self.timeline.trace(0, || "the network is whole again".to_owned());
-        if self.partition.take().is_none() {
-            return;
-        }
-        for number in self.connection_numbers() {
-            for end in 0..2 {
-                let held = self.connection_mut(number).map(|connection| connection.ends[end].release());
-                for packet in held.into_iter().flatten() {
-                    self.put_on_line(number, end, packet, 0);
-                }
-            }
+
+        for in_flight in self.transport.heal(self.now(), &mut self.random) {
+            self.timeline.push_arrival(in_flight);
         }
     }
 
     /// Cuts the line between two hosts. Both notice, and try in vain to reach each other.
     pub(crate) fn cut_line(&mut self, (a, b): Link) {
-        self.cuts.insert((a.min(b), a.max(b)));
+        self.transport.cut_line(a, b);
         self.break_connections(|caller, called| (caller, called) == (a, b) || (caller, called) == (b, a));
     }
 
     /// Repairs the line. The caller would wait up to a minute after its many failures, so it is told to call now.
     pub(crate) fn heal_line(&mut self, (caller, called): Link) {
-        self.cuts.remove(&(caller.min(called), caller.max(called)));
+        self.transport.heal_line(caller, called);
         self.call_again((caller, called));
     }
 
@@ -89,7 +84,7 @@ impl World {
 
     /// Somebody sets a host's wall clock ahead, or back if `ahead_ms` is negative. The host's time runs on as before.
     pub fn set_clock(&mut self, host: usize, ahead_ms: i64) {
-        self.hosts[host].date_ahead_ms = ahead_ms;
+        self.hosts[host].set_date_ahead(ahead_ms);
         self.with_node(host, |node, now| node.set_wall_clock(now, ahead_ms));
     }
 
@@ -102,17 +97,18 @@ impl World {
 
     /// Starts a host's node on its store, unless it runs.
     pub fn start(&mut self, host: usize) {
-        let now = self.host_time(host);
-        let machine = &mut self.hosts[host];
-        if machine.node.is_some() {
+        if self.hosts[host].node().is_some() {
             return;
         }
-        self.timeline.note(host, "start", &machine.starts.to_le_bytes());
+
+        self.timeline.note(host, "start", &self.hosts[host].starts().to_le_bytes());
         self.timeline.trace(host, || "starts".to_owned());
-        match machine.start(now) {
+
+        let now = self.host_time(host);
+        match self.hosts[host].start(now) {
             Ok(()) => {
                 self.note_running(host, true);
-                self.pump(host);
+                self.finish_turn(host);
             }
             Err(error) => self.invariants.report(format!("host {host} does not start on its own store: {error}")),
         }
@@ -120,7 +116,7 @@ impl World {
 
     /// A host's node ends and starts again with other rules, as after an upgrade. The others notice a short absence.
     pub fn adopt(&mut self, host: usize, params: Arc<Params>) {
-        let ran = self.hosts[host].node.is_some();
+        let ran = self.hosts[host].node().is_some();
         self.kill(host);
         self.hosts[host].params = params;
         if ran {
@@ -128,12 +124,33 @@ impl World {
         }
     }
 
-    pub(crate) fn crash(&mut self, host: usize, death: Death) {
+    pub(super) fn crash(&mut self, host: usize, death: Death) {
         if death == Death::AfterOutputs(0) {
             self.kill(host);
         } else {
-            self.hosts[host].death = Some(death);
+            self.hosts[host].plan_death(Some(death));
         }
+    }
+
+    /// A node dies, and everything that it has not committed is lost. Its peers notice when the end of the connection
+    /// reaches them.
+    pub(crate) fn kill(&mut self, host: usize) {
+        if self.hosts[host].node().is_none() {
+            return;
+        }
+
+        self.timeline.note(host, "crash", &[]);
+        self.timeline.trace(host, || "crashes".to_owned());
+        self.note_running(host, false);
+
+        for end in self.hosts[host].crash() {
+            self.close_end(end);
+        }
+    }
+
+    fn note_running(&mut self, host: usize, running: bool) {
+        self.statistics.note_running(self.now(), host, running);
+        self.tell(if running { What::Started { node: host } } else { What::Died { node: host } });
     }
 
     /// Heals the network, starts every node, and stops miners, payments and hostile owners. From now on the world must
@@ -145,7 +162,7 @@ impl World {
 
         self.heal();
         for host in 0..self.hosts.len() {
-            self.hosts[host].death = None;
+            self.hosts[host].plan_death(None);
             self.start(host);
         }
     }

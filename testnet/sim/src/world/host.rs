@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use tally_node_core::chain::ChainError;
+use tally_node_core::chain::store::{ChangeSet, StoreError};
 use tally_node_core::input::Random;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::PING_INTERVAL_MS;
@@ -14,6 +15,7 @@ use tally_primitives::units::Timestamp;
 
 use crate::events::{HostClock, VirtualTime};
 use crate::network::address::{PORT, address_of};
+use crate::network::connection::Endpoint;
 use crate::world::config::WorldConfig;
 use crate::world::disk::Disk;
 use crate::world::hostile::Malice;
@@ -37,23 +39,25 @@ pub struct Traffic {
 pub struct Host {
     /// The rules that its node knows.
     pub(crate) params: Arc<Params>,
-    pub(crate) node: Option<Node>,
-    pub(crate) disk: Disk,
-    pub(crate) config: NodeConfig,
-    /// The connections that have an open end here.
-    pub(crate) connections: Vec<u32>,
-    pub(crate) tick_at: Option<VirtualTime>,
-    pub(crate) death: Option<Death>,
+    node: Option<Node>,
+    disk: Disk,
+    config: NodeConfig,
+    /// Its open ends of connections.
+    endpoints: Vec<Endpoint>,
+    /// When its node gets the next tick. Other ticks in the event queue are out of date.
+    tick_at: Option<VirtualTime>,
+    /// How its node is going to die.
+    death: Option<Death>,
     /// The work of its tip when it was last checked. Set again at each start, since a crash may lose what was not
     /// committed.
-    pub(crate) work: Work,
-    pub(crate) starts: u64,
-    pub(crate) clock: HostClock,
+    work: Work,
+    starts: u64,
+    clock: HostClock,
     /// How far somebody has set its wall clock ahead.
-    pub(crate) date_ahead_ms: i64,
+    date_ahead_ms: i64,
     /// What its owner does, if the owner is hostile.
-    pub(crate) malice: Option<Malice>,
-    pub(crate) traffic: Traffic,
+    malice: Option<Malice>,
+    traffic: Traffic,
     seed: u64,
 }
 
@@ -70,28 +74,147 @@ impl Host {
         self.malice.is_none()
     }
 
+    pub(super) fn node_mut(&mut self) -> Option<&mut Node> {
+        self.node.as_mut()
+    }
+
+    pub(super) fn malice(&self) -> Option<Malice> {
+        self.malice
+    }
+
+    pub(super) fn corrupt(&mut self, malice: Malice) {
+        self.malice = Some(malice);
+    }
+
+    /// The work that the node's tip had before, if it has changed since the last call.
+    pub(super) fn take_work_change(&mut self) -> Option<Work> {
+        let work = self.node.as_ref()?.chain().tip().work;
+        (work != self.work).then(|| std::mem::replace(&mut self.work, work))
+    }
+}
+
+// Starts and crashes.
+impl Host {
+    pub(super) fn starts(&self) -> u64 {
+        self.starts
+    }
+
     /// Starts the node on what the store holds.
-    pub(crate) fn start(&mut self, now: Timestamp) -> Result<(), ChainError> {
+    pub(super) fn start(&mut self, now: Timestamp) -> Result<(), ChainError> {
         self.starts += 1;
         let seed = self.seed.wrapping_add(self.starts);
         let mut node = Node::new(self.config.clone(), self.params.clone(), Box::new(self.disk.clone()), seed, now)?;
         node.set_wall_clock(now, self.date_ahead_ms);
+
         self.work = node.chain().tip().work;
         self.node = Some(node);
         Ok(())
     }
 
-    /// Drops the node, and with it everything that it had not committed. Returns its connections.
-    pub(crate) fn crash(&mut self) -> Vec<u32> {
+    /// From its next start the node uses this store, and calls these hosts.
+    pub(super) fn reconfigure(&mut self, disk: Disk, calls: &[usize]) {
+        self.disk = disk;
+        self.config.connect = calls.iter().map(|called| address_of(*called)).collect();
+    }
+
+    pub(super) fn plan_death(&mut self, death: Option<Death>) {
+        self.death = death;
+    }
+
+    /// Writes a change set to the store, unless the node is to die in the middle of it. Then this is its last output.
+    pub(super) fn commit(&mut self, changes: ChangeSet) -> Result<(), StoreError> {
+        let Some(Death::InCommit { torn }) = self.death else {
+            return self.disk.apply(changes);
+        };
+
+        self.death = Some(Death::AfterOutputs(1));
+        if torn { self.disk.apply_torn(changes) } else { Ok(()) }
+    }
+
+    /// Counts an output that was carried out, and returns whether the node must die now.
+    pub(super) fn dies_after_output(&mut self) -> bool {
+        let Some(Death::AfterOutputs(left)) = &mut self.death else {
+            return false;
+        };
+
+        *left = left.saturating_sub(1);
+        *left == 0
+    }
+
+    /// Drops the node, and with it everything that it had not committed. Returns its ends of connections.
+    pub(super) fn crash(&mut self) -> Vec<Endpoint> {
         self.node = None;
         self.tick_at = None;
         self.death = None;
-        std::mem::take(&mut self.connections)
+        std::mem::take(&mut self.endpoints)
+    }
+}
+
+// Time.
+impl Host {
+    pub(super) fn read_clock(&self, now: VirtualTime) -> Timestamp {
+        self.clock.read(now)
+    }
+
+    /// Remembers the setting for the node's next start.
+    pub(super) fn set_date_ahead(&mut self, ahead_ms: i64) {
+        self.date_ahead_ms = ahead_ms;
+    }
+
+    /// When the node needs a tick, unless one is scheduled by then already. The caller must schedule it.
+    pub(super) fn plan_tick(&mut self, now: VirtualTime) -> Option<VirtualTime> {
+        let timeout = self.node.as_ref()?.next_timeout()?;
+        let due = self.clock.when(timeout).max(now);
+        if self.tick_at.is_some_and(|scheduled| (now..=due).contains(&scheduled)) {
+            return None;
+        }
+
+        self.tick_at = Some(due);
+        Some(due)
+    }
+
+    pub(super) fn is_tick_due(&self, now: VirtualTime) -> bool {
+        self.tick_at == Some(now)
+    }
+
+    /// Returns whether a tick is due now. It is not due a second time.
+    pub(super) fn take_tick(&mut self, now: VirtualTime) -> bool {
+        self.tick_at.take_if(|scheduled| *scheduled == now).is_some()
+    }
+}
+
+// Connections.
+impl Host {
+    pub(super) fn endpoints(&self) -> &[Endpoint] {
+        &self.endpoints
+    }
+
+    pub(super) fn add_endpoint(&mut self, end: Endpoint) {
+        self.endpoints.push(end);
+        self.traffic.connections += 1;
+    }
+
+    /// Returns false if the host did not have it.
+    pub(super) fn remove_endpoint(&mut self, end: Endpoint) -> bool {
+        let Some(index) = self.endpoints.iter().position(|other| *other == end) else {
+            return false;
+        };
+
+        self.endpoints.swap_remove(index);
+        true
+    }
+
+    pub(super) fn traffic(&self) -> Traffic {
+        self.traffic
+    }
+
+    pub(super) fn note_sent_to_honest(&mut self, bytes: usize) {
+        self.traffic.honest_bytes += bytes as u64;
     }
 }
 
 /// The hosts of a new world, each with a store of its own.
-pub(crate) fn all(config: &WorldConfig, params: &Arc<Params>, start: Timestamp, random: &mut Random) -> Vec<Host> {
+pub(super) fn all(config: &WorldConfig, params: &Arc<Params>, start: Timestamp, random: &mut Random) -> Vec<Host> {
     let old = Arc::new(Params { deployments: Vec::new(), ..Params::clone(params) });
     let archive = Arc::default();
     let disk = || config.history.as_ref().map_or_else(|| Disk::in_archive(&archive), |history| history.disk.copy());
@@ -112,7 +235,7 @@ pub(crate) fn all(config: &WorldConfig, params: &Arc<Params>, start: Timestamp, 
             finding: FindingConfig { gossip: config.gossip, ..FindingConfig::default() },
             ..NodeConfig::default()
         },
-        connections: Vec::new(),
+        endpoints: Vec::new(),
         tick_at: None,
         death: None,
         work: Work::ZERO,

@@ -1,14 +1,15 @@
 //! What reaches a node: a tick, a connection, a message, or the end of a connection.
 
+use std::net::SocketAddr;
+
 use tally_node_core::node::Node;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
-use tally_wire::Message;
+use tally_wire::{FrameError, Message};
 
 use crate::network::address::address_of;
-use crate::network::connection::{Packet, peer_id};
+use crate::network::connection::{Endpoint, Side};
+use crate::network::transport::{Arrival, Delivery};
 use crate::world::World;
-use crate::world::news::{Item, Letter, Refused, Way, What};
-use crate::world::observer::{Reading, block_in};
 
 /// Callers have ports above those that hosts listen on.
 const FIRST_CALLER_PORT: u16 = 20_000;
@@ -17,147 +18,128 @@ const CALLER_PORTS: u32 = 40_000;
 impl World {
     /// Lets a node do what is due now, unless it has put that off in the meantime.
     pub(super) fn tick(&mut self, host: usize) {
-        let machine = &mut self.hosts[host];
-        if machine.tick_at != Some(self.timeline.now()) {
+        let now = self.now();
+        if !self.hosts[host].take_tick(now) {
             return;
         }
-        machine.tick_at = None;
         self.statistics.note_step();
 
-        if self.invariants.allow_tick(self.timeline.now(), host) {
+        if self.invariants.allow_tick(now, host) {
             self.timeline.note(host, "tick", &[]);
             self.with_node(host, Node::tick);
         }
     }
 
-    pub(crate) fn call_failed(&mut self, host: usize, address: std::net::SocketAddr) {
+    /// A call reaches the called host, or its answer reaches the caller.
+    pub(super) fn open(&mut self, end: Endpoint) {
+        let Some(connection) = self.transport.connection(end.connection) else {
+            return;
+        };
+        let host = connection.host_at(end);
+        let mut address = address_of(connection.host_at(end.other()));
+
+        let is_open = self.node(host).is_some() && self.transport.open(end);
+        if !is_open {
+            self.transport.remove(end.connection);
+            if end.side == Side::Caller {
+                self.call_failed(host, address);
+            }
+            return;
+        }
+
+        self.hosts[host].add_endpoint(end);
+        self.timeline.note(host, "open", &end.connection.to_le_bytes());
+
+        let direction = match end.side {
+            Side::Caller => Direction::Outbound,
+            Side::Called => Direction::Inbound,
+        };
+        if direction == Direction::Inbound {
+            address.set_port(FIRST_CALLER_PORT + u16::try_from(end.connection % CALLER_PORTS).unwrap_or(0));
+        }
+        self.with_node(host, |node, now| node.handle_peer_connected(now, end.peer_id(), address, direction));
+    }
+
+    pub(super) fn call_failed(&mut self, host: usize, address: SocketAddr) {
         self.timeline.note(host, "call failed", &address.port().to_le_bytes());
         self.with_node(host, |node, now| node.handle_dial_failed(now, address));
     }
 
-    /// A call reaches the called host (end 1), or its answer reaches the caller (end 0).
-    pub(crate) fn open(&mut self, number: u32, end: usize) {
-        let Some(connection) = self.connection(number) else {
-            return;
-        };
-        let (host, other) = (connection.ends[end].host, connection.ends[1 - end].host);
-        // There is an answer only if the called host has accepted.
-        let accepted = end == 1 || connection.ends[1].open;
-        if self.hosts[host].node.is_none() || self.are_apart(host, other) || !accepted {
-            self.connections[number as usize] = None;
-            if end == 0 {
-                return self.call_failed(host, address_of(other));
-            }
-            return;
-        }
-        if let Some(connection) = self.connection_mut(number) {
-            connection.ends[end].open = true;
-        }
-        self.hosts[host].connections.push(number);
-        self.hosts[host].traffic.connections += 1;
-        self.timeline.note(host, "open", &number.to_le_bytes());
-        let mut address = address_of(other);
-        let direction = if end == 0 { Direction::Outbound } else { Direction::Inbound };
-        if direction == Direction::Inbound {
-            address.set_port(FIRST_CALLER_PORT + u16::try_from(number % CALLER_PORTS).unwrap_or(0));
-        }
-        let peer = peer_id(number, end);
-        self.with_node(host, |node, now| node.handle_peer_connected(now, peer, address, direction));
-    }
-
-    pub(crate) fn arrive(&mut self, number: u32, end: usize, packet: Packet) {
-        let magic = self.params.magic;
-        let Some(connection) = self.connections.get_mut(number as usize).and_then(Option::as_mut) else {
-            return;
-        };
-        let (here, there) = (connection.ends[end].host, connection.ends[1 - end].host);
-        if self.partition.as_ref().is_some_and(|partition| partition.separates(here, there)) {
-            return connection.ends[end].hold(packet, magic);
-        }
-        let open = connection.ends[end].open;
-        match packet {
-            Packet::Close => self.lose_connection(number, &[end], "closed by the other side"),
-            Packet::Message(message, bytes) if open => self.deliver(number, end, message, bytes),
-            Packet::Bytes(bytes) if open => {
-                for message in connection.ends[end].decode(&bytes, magic) {
-                    match message {
-                        Ok(message) => {
-                            let counts = self.counts_bytes || message.is_bulk();
-                            let bytes = if counts { self.size_on_line(&message) } else { 0 };
-                            self.deliver(number, end, message, bytes);
-                        }
-                        Err(error) => {
-                            let peer = peer_id(number, end);
-                            self.damage.found += 1;
-                            self.with_node(here, |node, now| node.handle_bad_frame(now, peer, error));
-                        }
-                    }
+    /// A packet is at the end of its way. The network decides whether the node gets anything.
+    pub(super) fn arrive(&mut self, to: Endpoint, packet: u32) {
+        match self.transport.receive(to, packet) {
+            Arrival::Dropped | Arrival::Held => {}
+            Arrival::Closed => self.lose_connection(to.connection, &[to.side], "closed by the other side"),
+            Arrival::Message(message, bytes) => self.deliver(to, message, bytes),
+            Arrival::Frames(frames) => {
+                for frame in frames {
+                    self.deliver_frame(to, frame);
                 }
             }
-            Packet::Message(..) | Packet::Bytes(_) => {}
         }
     }
 
-    fn deliver(&mut self, number: u32, end: usize, message: Message, bytes: usize) {
-        let bulk = message.is_bulk();
-        let Some(connection) = self.connection_mut(number) else {
+    fn deliver_frame(&mut self, to: Endpoint, frame: Result<Message, FrameError>) {
+        match frame {
+            Ok(message) => {
+                let bytes = self.transport.counted_bytes(&message);
+                self.deliver(to, message, bytes);
+            }
+            Err(error) => {
+                self.damage.found += 1;
+                if let Some(host) = self.transport.host_at(to) {
+                    self.with_node(host, |node, now| node.handle_bad_frame(now, to.peer_id(), error));
+                }
+            }
+        }
+    }
+
+    fn deliver(&mut self, to: Endpoint, message: Message, bytes: usize) {
+        let Some(Delivery { sender, receiver, empties_send_queue }) = self.transport.deliver(to, &message, bytes)
+        else {
             return;
         };
-        let (here, sender) = (connection.ends[end].host, connection.ends[1 - end].host);
-        let all_read = bulk && connection.ends[end].note_read(bytes);
-        self.timeline.note(here, message.kind().name(), &number.to_le_bytes());
-        let (peer, sender_peer) = (peer_id(number, end), peer_id(number, 1 - end));
+
+        self.timeline.note(receiver, message.kind().name(), &to.connection.to_le_bytes());
         match self.observer {
-            None => self.read_message(here, peer, message),
-            Some(_) => self.read_observed(here, sender, peer, message),
+            None => self.read_message(receiver, to.peer_id(), message),
+            Some(_) => self.read_observed(receiver, sender, to.peer_id(), message),
         }
-        if all_read {
-            self.with_node(sender, |node, now| node.handle_send_queue(now, sender_peer, 0));
+
+        if empties_send_queue {
+            self.with_node(sender, |node, now| node.handle_send_queue(now, to.other().peer_id(), 0));
         }
     }
 
-    pub(crate) fn read_message(&mut self, host: usize, peer: PeerId, message: Message) {
+    fn read_message(&mut self, host: usize, peer: PeerId, message: Message) {
         self.with_node(host, |node, now| node.handle_message(now, peer, message));
     }
 
     /// A host's node reads a message, and the observer records the result.
-    pub(crate) fn read_observed(&mut self, host: usize, sender: usize, peer: PeerId, message: Message) {
-        let block = block_in(&message, self.node(host));
+    fn read_observed(&mut self, host: usize, sender: usize, peer: PeerId, message: Message) {
         if let Some(observer) = &mut self.observer {
-            observer.reading = Some(Reading { sender, accepted: false, refused: None });
+            observer.begin_reading(sender, &message, self.hosts[host].node());
         }
+
         self.read_message(host, peer, message.clone());
-        let (clock, now) = (self.host_time(host), self.timeline.now());
-        let node = self.hosts.get(host).and_then(|machine| machine.node.as_ref());
-        let Some((observer, reading)) =
-            self.observer.as_mut().and_then(|observer| observer.reading.take().map(|reading| (observer, reading)))
-        else {
-            return;
-        };
-        if let Some(hash) = block.filter(|hash| node.is_some_and(|node| node.chain().has_body(hash))) {
-            observer.news.add(now, What::Arrived { item: Item::Block(hash), from: sender, to: host });
+
+        let clock = self.host_time(host);
+        if let Some(observer) = &mut self.observer {
+            observer.finish_reading(self.timeline.now(), host, message, self.hosts[host].node(), clock);
         }
-        let mut refused = reading.refused;
-        // A node says nothing about a payment that it does not accept, so ask why.
-        if let (Message::Transaction(payment), Some(node)) = (&message, node)
-            && !reading.accepted
-            && refused.is_none()
-        {
-            let error = node.mempool().check(payment.clone(), node.chain(), clock).err();
-            refused = error.as_ref().and_then(Refused::by_mempool);
-        }
-        observer.keep(host, Letter { at_ms: now.as_millis(), way: Way::In, peer: sender, message, refused });
     }
 
-    /// A connection ends, and the nodes at these ends notice.
-    pub(crate) fn lose_connection(&mut self, number: u32, noticing: &[usize], why: &str) {
-        let Some(connection) = self.connections.get_mut(number as usize).and_then(Option::take) else {
+    /// A connection ends, and the nodes at these sides notice.
+    pub(super) fn lose_connection(&mut self, number: u32, noticing: &[Side], why: &str) {
+        let Some(connection) = self.transport.remove(number) else {
             return;
         };
-        for end in noticing {
-            let (host, peer) = (connection.ends[*end].host, peer_id(number, *end));
-            if self.remove_connection(host, number) {
-                self.with_node(host, |node, now| node.handle_peer_gone(now, peer, why));
+
+        for &side in noticing {
+            let end = Endpoint { connection: number, side };
+            let host = connection.host_at(end);
+            if self.hosts[host].remove_endpoint(end) {
+                self.with_node(host, |node, now| node.handle_peer_gone(now, end.peer_id(), why));
             }
         }
     }

@@ -1,8 +1,45 @@
 //! A world: hosts, the network between them, and the loop over events.
 //!
-//! Virtual time jumps from event to event, so an hour without traffic costs nothing. Events are ordered by time, and
-//! equal times by when they were scheduled. Nothing else decides what happens first, so a seed gives the same world
-//! every time.
+//! # Reading this
+//!
+//! The whole loop is in this file. `step` takes the next event, and `handle` says which method gives it to a node. Every
+//! call of a node is a *turn* (`with_node`): the world carries out the node's outputs, which schedule further events,
+//! and checks its chain.
+//!
+//! To follow a message, read `send` in `outputs.rs`, then `network/transport/deliver_or_drop.rs`, then `arrive` in
+//! `inputs.rs`. [`crate::network`] lists every way in which a message is dropped or delayed.
+//!
+//! # Map
+//!
+//! The modules, lowest first. Each imports only from those before it.
+//!
+//! These are the *parts* of a world, and so is `Transport` in [`crate::network`]. Each owns its state and has no access
+//! to [`World`]. It returns what is to be done, and the world does it.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`disk`] | the stores of all hosts |
+//! | `config` | the settings of a new world |
+//! | [`hostile`] | what hostile owners withhold, repeat and forge |
+//! | [`host`] | a node with its store and its clock, and how it dies |
+//! | [`traffic`] | when miners find blocks, and which coins the payer spends |
+//! | [`news`] | what a player sees of a world |
+//! | `observer` | collects that |
+//! | `timeline` | the clock, the event queue and the event log |
+//! | `statistics` | counts of steps, messages, blocks and bytes |
+//! | `invariants` | what must hold at every moment, and the violations so far |
+//!
+//! These work on [`World`]. They combine the parts with each other.
+//!
+//! | module | what |
+//! |---|---|
+//! | `outputs` | what a node wants done: send, dial, disconnect, commit |
+//! | `inputs` | what reaches a node: a tick, a connection, a message |
+//! | `workload` | blocks, payments and hostile messages enter the network |
+//! | `faults` | partitions, cut lines and crashes begin and end |
+//! | `player` | what [`crate::play`] needs of a world |
+//! | `late_joiner` | the last act of a random world |
+//! | [`checkers`] | what must hold at the end |
 
 pub mod checkers;
 mod config;
@@ -22,7 +59,6 @@ mod timeline;
 pub mod traffic;
 mod workload;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tally_node_core::input::Random;
@@ -34,9 +70,8 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
 
 use crate::events::{EventLog, VirtualTime, short};
-use crate::network::connection::{Connection, Damage, Packet, peer_id};
-use crate::network::packet::Slab;
-use crate::network::{Partition, Transit};
+use crate::network::connection::Damage;
+use crate::network::transport::Transport;
 use crate::world::host::Host;
 use crate::world::hostile::Mischief;
 use crate::world::invariants::Invariants;
@@ -54,31 +89,28 @@ pub use crate::world::traffic::Miner;
 
 /// A world. All its nodes run the code that the daemon runs.
 pub struct World {
-    pub(crate) params: Arc<Params>,
+    params: Arc<Params>,
     /// What right clocks showed at the beginning.
     pub(crate) start: Timestamp,
-    pub(crate) hosts: Vec<Host>,
-    /// By number. A number is never used again.
-    pub(crate) connections: Vec<Option<Box<Connection>>>,
-    pub(crate) packets: Slab<Packet>,
+    /// See [`WorldConfig::framed`].
+    is_framed: bool,
+    /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
+    pub submits_after_ms: Option<u64>,
+
     pub random: Random,
     timeline: Timeline,
+    hosts: Vec<Host>,
+    transport: Transport,
+    pub damage: Damage,
+
     mining: Mining,
     payments: Payments,
     mischief: Mischief,
-    statistics: Statistics,
+
     invariants: Invariants,
-    pub(crate) transit: Transit,
-    pub(crate) partition: Option<Partition>,
-    /// Pairs of hosts that cannot reach each other, the lower one first.
-    pub(crate) cuts: BTreeSet<(usize, usize)>,
-    /// Of somebody who plays with the world.
-    pub(crate) observer: Option<Box<Observer>>,
-    pub(crate) framed: bool,
-    pub damage: Damage,
-    pub(crate) counts_bytes: bool,
-    /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
-    pub submits_after_ms: Option<u64>,
+    statistics: Statistics,
+    /// Only if somebody plays with the world.
+    observer: Option<Box<Observer>>,
 }
 
 impl World {
@@ -88,39 +120,138 @@ impl World {
         if !config.deployments.is_empty() {
             params = Arc::new(Params { deployments: config.deployments.clone(), ..Params::clone(&params) });
         }
+
         let start = testing::now();
         let mut random = Random::new(config.seed);
         let hosts = host::all(&config, &params, start, &mut random);
-        let running = hosts.len() - config.idle;
-        let transit = Transit::new(config.network);
+
         let mut world = World {
+            params: params.clone(),
+            start,
+            is_framed: config.framed,
+            submits_after_ms: None,
+            random,
             timeline: Timeline::new(config.traced),
+            hosts,
+            transport: Transport::new(config.network, params.magic, config.counts_bytes),
+            damage: Damage::new(config.seed),
             mining: Mining::default(),
             payments: Payments::new(params.clone()),
             mischief: Mischief::default(),
+            invariants: Invariants::new(params),
             statistics: Statistics::new(config.observed),
-            invariants: Invariants::new(params.clone()),
-            params,
-            start,
-            hosts,
-            connections: Vec::new(),
-            packets: Slab::default(),
-            random,
-            partition: None,
-            cuts: BTreeSet::new(),
             observer: None,
-            framed: config.framed,
-            damage: Damage::new(config.seed),
-            counts_bytes: config.counts_bytes || transit.counts_bytes(),
-            transit,
-            submits_after_ms: None,
         };
-        for host in 0..running {
+
+        for host in 0..config.hosts - config.idle {
             world.start(host);
         }
         world
     }
 
+    pub fn schedule(&mut self, millis: u64, event: Event) {
+        self.timeline.push_after_millis(millis, Next::Planned(Box::new(event)));
+    }
+
+    pub fn run(&mut self, millis: u64) {
+        let end = self.now().plus_millis(millis);
+        while self.step(end) {}
+    }
+
+    /// Lets the next event happen, if it is due by `end`. Otherwise time passes until then.
+    fn step(&mut self, end: VirtualTime) -> bool {
+        let Some(next) = self.timeline.advance(end) else {
+            return false;
+        };
+
+        // A tick counts itself if it is still wanted.
+        if !matches!(next, Next::Tick { .. }) {
+            self.statistics.note_step();
+        }
+
+        self.prefetch_receivers();
+        self.handle(next);
+        true
+    }
+
+    /// Gives an event to the nodes that it concerns. These methods call a node only through [`World::with_node`].
+    fn handle(&mut self, next: Next) {
+        match next {
+            Next::Arrive { to, packet } => self.arrive(to, packet),
+            Next::Open(end) => self.open(end),
+            Next::Tick { host } => self.tick(host as usize),
+            Next::Mine { miner } => self.find_block(miner as usize),
+            Next::Pay => self.pay(),
+            Next::Mischief { host } => self.do_mischief(host as usize),
+            Next::Ring(alarm) => self.ring(alarm),
+            Next::Planned(event) => match *event {
+                Event::CallFailed { host, address } => self.call_failed(host, address),
+                Event::Split(partition) => self.split(partition),
+                Event::Heal => self.heal(),
+                Event::Crash { host, death } => self.crash(host, death),
+                Event::Start { host } => self.start(host),
+                Event::Upgrade { host } => self.adopt(host, self.params.clone()),
+                Event::SubmitBlock { host, block } => self.submit_block(host, block),
+            },
+        }
+    }
+
+    /// A turn: calls a host's node, and does what must follow every call. `None` if the node does not run.
+    fn with_node<R>(&mut self, host: usize, action: impl FnOnce(&mut Node, Timestamp) -> R) -> Option<R> {
+        let now = self.host_time(host);
+        let result = action(self.hosts.get_mut(host)?.node_mut()?, now);
+
+        self.finish_turn(host);
+        Some(result)
+    }
+
+    /// Carries out a node's outputs in order, checks its chain, and schedules its next tick.
+    fn finish_turn(&mut self, host: usize) {
+        while let Some(output) = self.hosts[host].node_mut().and_then(Node::poll_output) {
+            self.carry_out(host, output);
+            if self.hosts[host].dies_after_output() {
+                self.kill(host);
+            }
+        }
+
+        if let Some(work_before) = self.hosts[host].take_work_change()
+            && let Some(node) = self.hosts[host].node()
+        {
+            self.invariants.check_new_tip(host, node.chain(), work_before);
+        }
+
+        if let Some(due) = self.hosts[host].plan_tick(self.timeline.now()) {
+            self.timeline.push(due, Next::Tick { host: short(host) });
+        }
+    }
+
+    /// Reads from the nodes to which a message is about to be delivered, and does nothing with it: the point is that
+    /// the processor fetches them. Among thousands of nodes each message finds its own far away in memory. Reads that
+    /// do not depend on each other wait for it together, while messages would wait one after the other. (With 2,000
+    /// nodes a run takes 2 % less CPU time, with 6,000 about 4 %. Looking further ahead gains nothing more.)
+    fn prefetch_receivers(&mut self) {
+        let mut ready = 0;
+        for next in self.timeline.upcoming() {
+            if let Next::Arrive { to, .. } = next
+                && let Some(host) = self.transport.host_at(*to)
+                && let Some(node) = self.hosts[host].node()
+            {
+                ready += usize::from(node.is_ready(to.peer_id()));
+            }
+        }
+        std::hint::black_box(ready);
+    }
+
+    /// Adds news for the player, if there is one.
+    pub(crate) fn tell(&mut self, what: What) {
+        if let Some(observer) = &mut self.observer {
+            observer.add_news(self.timeline.now(), what);
+        }
+    }
+}
+
+// What a world shows.
+impl World {
     pub fn now(&self) -> VirtualTime {
         self.timeline.now()
     }
@@ -147,120 +278,6 @@ impl World {
         self.timeline.log()
     }
 
-    pub fn schedule(&mut self, millis: u64, event: Event) {
-        self.timeline.push_after_millis(millis, Next::Planned(Box::new(event)));
-    }
-
-    pub fn run(&mut self, millis: u64) {
-        let end = self.timeline.now().plus_millis(millis);
-        while self.step(end) {}
-    }
-
-    /// Lets the next event happen, if it is due by `end`. Otherwise time passes until then.
-    pub(crate) fn step(&mut self, end: VirtualTime) -> bool {
-        let Some(next) = self.timeline.advance(end) else {
-            return false;
-        };
-        self.look_ahead();
-        self.handle(next);
-        true
-    }
-
-    /// Reads from the nodes to which a message is about to be delivered, and does nothing with it: the point is that
-    /// the processor fetches them. Among thousands of nodes each message finds its own far away in memory. Reads that
-    /// do not depend on each other wait for it together, while messages would wait one after the other. (With 2,000
-    /// nodes a run takes 2 % less CPU time, with 6,000 about 4 %. Looking further ahead gains nothing more.)
-    fn look_ahead(&mut self) {
-        let (connections, hosts) = (&self.connections, &self.hosts);
-        let is_ready = |next: &Next| {
-            let Next::Arrive { connection, end, .. } = next else {
-                return None;
-            };
-            let there = &connections.get(*connection as usize)?.as_deref()?.ends[usize::from(*end)];
-            Some(hosts.get(there.host)?.node.as_ref()?.is_ready(peer_id(*connection, usize::from(*end))))
-        };
-        std::hint::black_box(self.timeline.upcoming().filter_map(is_ready).filter(|ready| *ready).count());
-    }
-
-    fn handle(&mut self, next: Next) {
-        // A tick counts itself if it is still wanted.
-        if !matches!(next, Next::Tick { .. }) {
-            self.statistics.note_step();
-        }
-        match next {
-            Next::Arrive { connection, end, packet } => {
-                if let Some(packet) = self.packets.remove(packet) {
-                    self.arrive(connection, usize::from(end), packet);
-                }
-            }
-            Next::Open { connection, end } => self.open(connection, usize::from(end)),
-            Next::Tick { host } => self.tick(host as usize),
-            Next::Mine { miner } => self.find_block(miner as usize),
-            Next::Pay => self.pay(),
-            Next::Mischief { host } => self.do_mischief(host as usize),
-            Next::Ring(alarm) => self.ring(alarm),
-            Next::Planned(event) => match *event {
-                Event::CallFailed { host, address } => self.call_failed(host, address),
-                Event::Split(partition) => self.split(partition),
-                Event::Heal => self.heal(),
-                Event::Crash { host, death } => self.crash(host, death),
-                Event::Start { host } => self.start(host),
-                Event::Upgrade { host } => self.adopt(host, self.params.clone()),
-                Event::SubmitBlock { host, block } => self.submit_block(host, block),
-            },
-        }
-    }
-
-    /// Calls a host's node, and carries out what it then wants done. `None` if the node does not run.
-    pub(crate) fn with_node<R>(&mut self, host: usize, action: impl FnOnce(&mut Node, Timestamp) -> R) -> Option<R> {
-        let now = self.host_time(host);
-        let result = self.hosts.get_mut(host)?.node.as_mut().map(|node| action(node, now))?;
-        self.pump(host);
-        Some(result)
-    }
-
-    /// Carries out a node's outputs, in order, and schedules its next tick.
-    pub(crate) fn pump(&mut self, host: usize) {
-        while let Some(output) = self.hosts[host].node.as_mut().and_then(Node::poll_output) {
-            self.carry_out(host, output);
-            self.count_output(host);
-        }
-        let machine = &mut self.hosts[host];
-        if let Some(node) = &machine.node
-            && node.chain().tip().work != machine.work
-        {
-            self.invariants.check_new_tip(host, node.chain(), machine.work);
-            machine.work = node.chain().tip().work;
-        }
-        let machine = &mut self.hosts[host];
-        if let Some(due) = machine.node.as_ref().and_then(Node::next_timeout) {
-            let due = machine.clock.when(due).max(self.timeline.now());
-            if machine.tick_at.is_none_or(|scheduled| scheduled > due || scheduled < self.timeline.now()) {
-                machine.tick_at = Some(due);
-                self.timeline.push(due, Next::Tick { host: short(host) });
-            }
-        }
-    }
-
-    pub(crate) fn host_time(&self, host: usize) -> Timestamp {
-        self.hosts.get(host).map_or(self.start, |machine| machine.clock.read(self.timeline.now()))
-    }
-
-    pub(crate) fn connection(&self, number: u32) -> Option<&Connection> {
-        self.connections.get(number as usize)?.as_deref()
-    }
-
-    pub(crate) fn connection_mut(&mut self, number: u32) -> Option<&mut Connection> {
-        self.connections.get_mut(number as usize)?.as_deref_mut()
-    }
-
-    /// The open connections, oldest first.
-    pub(crate) fn connection_numbers(&self) -> Vec<u32> {
-        (0..short(self.connections.len())).filter(|number| self.connection(*number).is_some()).collect()
-    }
-}
-
-impl World {
     pub fn violations(&self) -> &[String] {
         self.invariants.violations()
     }
@@ -304,8 +321,7 @@ impl World {
         }
     }
 
-    pub(crate) fn note_running(&mut self, host: usize, running: bool) {
-        self.statistics.note_running(self.timeline.now(), host, running);
-        self.tell(if running { What::Started { node: host } } else { What::Died { node: host } });
+    pub(crate) fn host_time(&self, host: usize) -> Timestamp {
+        self.hosts.get(host).map_or(self.start, |machine| machine.read_clock(self.now()))
     }
 }

@@ -1,4 +1,5 @@
-//! Collects what a player sees of a world.
+//! Collects what a player sees of a world: news, the last messages of each node, and calls to act. A world without a
+//! player has no observer, and does none of this work.
 
 use std::collections::VecDeque;
 
@@ -8,63 +9,83 @@ use tally_node_core::mempool::MempoolError;
 use tally_node_core::node::Node;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_primitives::hash::BlockHash;
+use tally_primitives::units::Timestamp;
 use tally_wire::Message;
 
 use crate::events::VirtualTime;
-use crate::world::news::{Callback, Item, KEPT_MESSAGES, Letter, News, Refused, Way, What};
+use crate::world::news::{Alarm, Callback, Item, KEPT_MESSAGES, Letter, News, Refused, Way, What};
 
 /// News that wait to be taken. Beyond that the oldest are lost, as for a subscriber who reads too slowly.
 const MAX_WAITING: usize = 100_000;
 
-#[derive(Debug, Default)]
-pub(crate) struct NewsQueue {
-    waiting: VecDeque<News>,
-    missed: u64,
-    pub is_closed: bool,
-}
-
-impl NewsQueue {
-    pub fn add(&mut self, now: VirtualTime, what: What) {
-        if self.is_closed {
-            return;
-        }
-        if self.waiting.len() >= MAX_WAITING {
-            self.waiting.pop_front();
-            self.missed += 1;
-        }
-        self.waiting.push_back(News { at_ms: now.as_millis(), what });
-    }
-
-    pub fn take(&mut self) -> Vec<News> {
-        let missed = std::mem::take(&mut self.missed);
-        let first = self.waiting.front().map_or(0, |news| news.at_ms);
-        let lost = (missed > 0).then_some(News { at_ms: first, what: What::Missed { count: missed } });
-        lost.into_iter().chain(std::mem::take(&mut self.waiting)).collect()
-    }
-}
-
 #[derive(Debug)]
-pub(crate) struct Observer {
-    pub news: NewsQueue,
+pub(super) struct Observer {
+    news: NewsQueue,
     /// The last ones of each node, the oldest first.
-    pub letters: Vec<VecDeque<Letter>>,
+    letters: Vec<VecDeque<Letter>>,
     /// Hosts whose new tips call the player.
-    pub followed: Vec<usize>,
-    pub calls: Vec<Callback>,
-    pub reading: Option<Reading>,
+    followed: Vec<usize>,
+    calls: Vec<Callback>,
+    reading: Option<Reading>,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct Reading {
-    pub sender: usize,
-    pub accepted: bool,
-    pub refused: Option<Refused>,
+/// A node is handling a message, so its outputs show what it makes of that message.
+#[derive(Debug)]
+struct Reading {
+    sender: usize,
+    /// The block that the message brings, if the node did not have it before.
+    new_block: Option<BlockHash>,
+    accepted: bool,
+    refused: Option<Refused>,
 }
 
+// What the player asks for.
 impl Observer {
     pub fn new(hosts: usize) -> Observer {
         let letters = vec![VecDeque::new(); hosts];
         Observer { news: NewsQueue::default(), letters, followed: Vec::new(), calls: Vec::new(), reading: None }
+    }
+
+    pub fn follow(&mut self, hosts: Vec<usize>) {
+        self.followed = hosts;
+    }
+
+    pub fn collect_news(&mut self, wanted: bool) {
+        self.news.is_closed = !wanted;
+    }
+
+    pub fn take_news(&mut self) -> Vec<News> {
+        self.news.take()
+    }
+
+    pub fn take_calls(&mut self) -> Vec<Callback> {
+        std::mem::take(&mut self.calls)
+    }
+
+    pub fn letters(&self, host: usize) -> Option<&VecDeque<Letter>> {
+        self.letters.get(host)
+    }
+}
+
+// What the world reports.
+impl Observer {
+    pub fn add_news(&mut self, now: VirtualTime, what: What) {
+        self.news.add(now, what);
+    }
+
+    pub fn ring(&mut self, alarm: Alarm) {
+        self.calls.push(Callback::Rings(alarm));
+    }
+
+    pub fn note_sent(&mut self, now: VirtualTime, host: usize, receiver: usize, message: &Message) {
+        let message = message.clone();
+        self.keep(host, Letter { at_ms: now.as_millis(), way: Way::Out, peer: receiver, message, refused: None });
+    }
+
+    /// Call this before a node handles a message, and [`Observer::finish_reading`] after its outputs.
+    pub fn begin_reading(&mut self, sender: usize, message: &Message, node: Option<&Node>) {
+        let new_block = block_in(message, node);
+        self.reading = Some(Reading { sender, new_block, accepted: false, refused: None });
     }
 
     pub fn note_event(&mut self, now: VirtualTime, node: usize, event: &NodeEvent) {
@@ -80,6 +101,7 @@ impl Observer {
             NodeEvent::BlockRejected { reason, .. } => self.refuse(Refused::from_text(reason)),
             _ => {}
         }
+
         self.news.add(now, What::Node { node, event: event.clone() });
     }
 
@@ -90,23 +112,77 @@ impl Observer {
         }
     }
 
+    /// Records a message with what the node made of it. `node` is `None` if it has died, and `clock` is its time.
+    pub fn finish_reading(
+        &mut self,
+        now: VirtualTime,
+        host: usize,
+        message: Message,
+        node: Option<&Node>,
+        clock: Timestamp,
+    ) {
+        let Some(Reading { sender, new_block, accepted, mut refused }) = self.reading.take() else {
+            return;
+        };
+
+        if let Some(hash) = new_block
+            && node.is_some_and(|node| node.chain().has_body(&hash))
+        {
+            self.news.add(now, What::Arrived { item: Item::Block(hash), from: sender, to: host });
+        }
+
+        // A node says nothing about a payment that it does not accept, so ask why.
+        if let Message::Transaction(payment) = &message
+            && let Some(node) = node
+            && !accepted
+            && refused.is_none()
+        {
+            let error = node.mempool().check(payment.clone(), node.chain(), clock).err();
+            refused = error.as_ref().and_then(Refused::by_mempool);
+        }
+
+        self.keep(host, Letter { at_ms: now.as_millis(), way: Way::In, peer: sender, message, refused });
+    }
+
     fn refuse(&mut self, refused: Refused) {
         if let Some(reading) = &mut self.reading {
             reading.refused = Some(refused);
         }
     }
 
-    pub fn note_sent(&mut self, now: VirtualTime, node: usize, receiver: usize, message: &Message) {
-        let (at_ms, message) = (now.as_millis(), message.clone());
-        self.keep(node, Letter { at_ms, way: Way::Out, peer: receiver, message, refused: None });
-    }
-
-    pub fn keep(&mut self, node: usize, letter: Letter) {
-        let letters = &mut self.letters[node];
+    fn keep(&mut self, host: usize, letter: Letter) {
+        let letters = &mut self.letters[host];
         if letters.len() >= KEPT_MESSAGES {
             letters.pop_front();
         }
         letters.push_back(letter);
+    }
+}
+
+#[derive(Debug, Default)]
+struct NewsQueue {
+    waiting: VecDeque<News>,
+    missed: u64,
+    is_closed: bool,
+}
+
+impl NewsQueue {
+    fn add(&mut self, now: VirtualTime, what: What) {
+        if self.is_closed {
+            return;
+        }
+        if self.waiting.len() >= MAX_WAITING {
+            self.waiting.pop_front();
+            self.missed += 1;
+        }
+        self.waiting.push_back(News { at_ms: now.as_millis(), what });
+    }
+
+    fn take(&mut self) -> Vec<News> {
+        let missed = std::mem::take(&mut self.missed);
+        let first = self.waiting.front().map_or(0, |news| news.at_ms);
+        let lost = (missed > 0).then_some(News { at_ms: first, what: What::Missed { count: missed } });
+        lost.into_iter().chain(std::mem::take(&mut self.waiting)).collect()
     }
 }
 
@@ -127,7 +203,7 @@ impl Refused {
     }
 
     /// Why a node does not want a transaction now. `None` if it has it already.
-    pub(super) fn by_mempool(error: &MempoolError) -> Option<Refused> {
+    fn by_mempool(error: &MempoolError) -> Option<Refused> {
         let rule = match error {
             MempoolError::AlreadyInMempool { .. } | MempoolError::AlreadyConfirmed { .. } => return None,
             MempoolError::Rule(error) | MempoolError::NotFinal { error } => Some(error.rule_id()),
@@ -139,7 +215,7 @@ impl Refused {
 }
 
 /// The block that a message brings, if the node does not have it.
-pub(super) fn block_in(message: &Message, node: Option<&Node>) -> Option<BlockHash> {
+fn block_in(message: &Message, node: Option<&Node>) -> Option<BlockHash> {
     let hash = match message {
         Message::Block(block) => block.hash(),
         Message::CompactBlock(compact) => compact.header.hash(),

@@ -9,10 +9,12 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::Transaction;
 
 use crate::events::VirtualTime;
-use crate::network::address::address_of;
-use crate::world::news::{Alarm, Callback, Letter, News, What};
+use crate::network::Network;
+use crate::world::World;
+use crate::world::host::Host;
+use crate::world::news::{Alarm, Callback, Letter, News};
 use crate::world::observer::Observer;
-use crate::world::{Next, World};
+use crate::world::timeline::Next;
 
 impl World {
     /// From here on the world collects news and calls its player back.
@@ -23,22 +25,22 @@ impl World {
     /// Calls the player back when one of these hosts has a new tip.
     pub(crate) fn follow(&mut self, hosts: impl IntoIterator<Item = usize>) {
         if let Some(observer) = &mut self.observer {
-            observer.followed = hosts.into_iter().collect();
+            observer.follow(hosts.into_iter().collect());
         }
     }
 
     pub(crate) fn letters(&self, host: usize) -> impl Iterator<Item = &Letter> {
-        let letters = self.observer.as_ref().and_then(|observer| observer.letters.get(host));
+        let letters = self.observer.as_ref().and_then(|observer| observer.letters(host));
         letters.into_iter().flatten()
     }
 
     pub(crate) fn take_news(&mut self) -> Vec<News> {
-        self.observer.as_mut().map(|observer| observer.news.take()).unwrap_or_default()
+        self.observer.as_mut().map(|observer| observer.take_news()).unwrap_or_default()
     }
 
     pub(crate) fn collect_news(&mut self, wanted: bool) {
         if let Some(observer) = &mut self.observer {
-            observer.news.is_closed = !wanted;
+            observer.collect_news(wanted);
         }
     }
 
@@ -47,18 +49,16 @@ impl World {
         self.timeline.note(0, "act", words.as_bytes());
     }
 
-    pub(crate) fn network(&self) -> &crate::network::Network {
-        self.transit.network()
+    pub(crate) fn network(&self) -> &Network {
+        self.transport.network()
     }
 
     /// Lets time pass until `end`, or until the player must act. Returns the calls; there are none at the end.
     pub(crate) fn run_to_call(&mut self, end: VirtualTime) -> Vec<Callback> {
         loop {
-            if let Some(observer) = self.observer.as_mut().filter(|observer| !observer.calls.is_empty()) {
-                return std::mem::take(&mut observer.calls);
-            }
-            if !self.step(end) {
-                return Vec::new();
+            let calls = self.observer.as_deref_mut().map(Observer::take_calls).unwrap_or_default();
+            if !calls.is_empty() || !self.step(end) {
+                return calls;
             }
         }
     }
@@ -67,24 +67,16 @@ impl World {
         self.timeline.push_after_micros(after_micros, Next::Ring(alarm));
     }
 
-    pub(crate) fn ring(&mut self, alarm: Alarm) {
+    pub(super) fn ring(&mut self, alarm: Alarm) {
         if let Some(observer) = &mut self.observer {
-            observer.calls.push(Callback::Rings(alarm));
-        }
-    }
-
-    pub(crate) fn tell(&mut self, what: What) {
-        if let Some(observer) = &mut self.observer {
-            observer.news.add(self.timeline.now(), what);
+            observer.ring(alarm);
         }
     }
 
     /// Starts an idle host on a copy of another one's store. It calls these hosts.
     pub(crate) fn start_copy(&mut self, host: usize, original: usize, calls: &[usize]) {
-        let disk = self.hosts[original].disk.copy();
-        let machine = &mut self.hosts[host];
-        machine.disk = disk;
-        machine.config.connect = calls.iter().map(|called| address_of(*called)).collect();
+        let disk = self.hosts[original].disk().copy();
+        self.hosts[host].reconfigure(disk, calls);
         self.start(host);
     }
 
@@ -94,9 +86,11 @@ impl World {
     pub(crate) fn verify_for_all(&self, host: usize, payment: &Transaction) {
         let submitted = [HashedTransaction::new(payment.clone())];
         let checks = self.node(host).map(|node| node.witness_checks(&submitted)).unwrap_or_default();
+
         for verified in WitnessCheck::verify(&checks) {
-            let nodes = self.hosts.iter().filter_map(|machine| machine.node.as_ref());
-            nodes.for_each(|node| node.chain().note_verified(&verified));
+            for node in self.hosts.iter().filter_map(Host::node) {
+                node.chain().note_verified(&verified);
+            }
         }
     }
 

@@ -11,6 +11,8 @@ use tally_primitives::block::Block;
 
 use crate::events::{EventLog, EventQueue, VirtualTime};
 use crate::network::Partition;
+use crate::network::connection::Endpoint;
+use crate::network::transport::InFlight;
 use crate::world::host::Death;
 use crate::world::news::Alarm;
 
@@ -40,16 +42,25 @@ pub enum Event {
     },
 }
 
-/// What the queue holds. Small, since an entry is moved a few times. A packet, a call or the answer to one comes to an
-/// end of a connection: to end 1 if `end` is true.
+/// What the queue holds. Small, since an entry is moved a few times.
 #[derive(Debug)]
 pub(super) enum Next {
-    Arrive { connection: u32, end: bool, packet: u32 },
-    Open { connection: u32, end: bool },
-    Tick { host: u32 },
-    Mine { miner: u32 },
+    Arrive {
+        to: Endpoint,
+        packet: u32,
+    },
+    /// A call reaches the called host, or its answer reaches the caller.
+    Open(Endpoint),
+    Tick {
+        host: u32,
+    },
+    Mine {
+        miner: u32,
+    },
     Pay,
-    Mischief { host: u32 },
+    Mischief {
+        host: u32,
+    },
     Ring(Alarm),
     Planned(Box<Event>),
 }
@@ -79,6 +90,10 @@ impl Timeline {
 
     pub fn push_after_micros(&mut self, micros: u64, next: Next) {
         self.push(self.now.plus_micros(micros), next);
+    }
+
+    pub fn push_arrival(&mut self, InFlight { arrives_at, to, packet }: InFlight) {
+        self.push(arrives_at, Next::Arrive { to, packet });
     }
 
     /// Moves the clock to the next event and returns it. If none is due by `end`, the clock moves to `end`.

@@ -11,7 +11,6 @@ use tally_primitives::units::Height;
 use tally_wire::Message;
 
 use crate::events::short;
-use crate::network::connection::peer_id;
 use crate::world::World;
 use crate::world::hostile::{self, Flaw, Malice, Mischief};
 use crate::world::news::What;
@@ -98,7 +97,7 @@ impl World {
     pub(crate) fn submit_block(&mut self, host: usize, block: Arc<Block>) {
         let hash = block.hash();
         let staged = self.with_node(host, |node, now| node.stage_block(now, block));
-        while self.hosts[host].tick_at == Some(self.timeline.now()) {
+        while self.hosts[host].is_tick_due(self.now()) {
             self.tick(host);
         }
 
@@ -168,7 +167,7 @@ impl World {
 // Hostile owners.
 impl World {
     pub fn corrupt(&mut self, host: usize, malice: Malice) {
-        self.hosts[host].malice = Some(malice);
+        self.hosts[host].corrupt(malice);
         self.mischief.start();
 
         if malice.acts() {
@@ -182,7 +181,7 @@ impl World {
     }
 
     pub(super) fn do_mischief(&mut self, host: usize) {
-        let Some(malice) = self.hosts[host].malice.filter(|_| self.mischief.is_allowed()) else {
+        let Some(malice) = self.hosts[host].malice().filter(|_| self.mischief.is_allowed()) else {
             return;
         };
 
@@ -216,12 +215,10 @@ impl World {
 
     /// Sends messages to all peers of a host, which have not asked for them.
     pub(crate) fn send_to_all(&mut self, host: usize, messages: &[Message]) {
-        for number in self.hosts[host].connections.clone() {
-            let Some(end) = self.connection(number).map(|connection| connection.end_at(host)) else {
-                continue;
-            };
+        let endpoints = self.hosts[host].endpoints().to_vec();
+        for end in endpoints {
             for message in messages {
-                self.send_now(host, peer_id(number, end), message.clone());
+                self.send(host, end, message.clone());
             }
         }
     }
