@@ -8,7 +8,7 @@
 //! | cause | what happens to a message | where |
 //! |---|---|---|
 //! | a closed connection | dropped when it is sent, or when it arrives | `transport/deliver_or_drop.rs` |
-//! | a cut line, or a partition that breaks | dropped when it arrives: its connection is gone | `partitions_and_cuts.rs` |
+//! | a cut line, or a partition that breaks | dropped on arrival: its connection is gone | `partitions_and_cuts.rs` |
 //! | a partition that stalls | held until the partition heals | `partitions_and_cuts.rs` |
 //! | packet loss | only delayed: TCP sends the packet again | `loss_as_delay.rs` |
 //! | damage | its frame arrives with a wrong bit, and the receiver's decoder rejects it | `bit_flips.rs` |

@@ -1,8 +1,8 @@
 //! Which hosts cannot reach each other.
 //!
 //! A cut line and a partition of the kind [`PartitionKind::Break`] end the connections between these hosts, so the
-//! packets on their way are dropped. A partition of the kind [`PartitionKind::Stall`] only holds them. No new connection
-//! opens in either case.
+//! packets on their way are dropped. A partition of the kind [`PartitionKind::Stall`] only holds them. No new
+//! connection opens in either case.
 
 use std::collections::BTreeSet;
 

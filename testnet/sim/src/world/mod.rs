@@ -2,9 +2,9 @@
 //!
 //! # Reading this
 //!
-//! The whole loop is in this file. `step` takes the next event, and `handle` says which method gives it to a node. Every
-//! call of a node is a *turn* (`with_node`): the world carries out the node's outputs, which schedule further events,
-//! and checks its chain.
+//! The whole loop is in this file. `step` takes the next event, and `handle` says which method gives it to a node.
+//! Every call of a node is a *turn* (`with_node`): the world carries out the node's outputs, which schedule further
+//! events, and checks its chain.
 //!
 //! To follow a message, read `send` in `outputs.rs`, then `network/transport/deliver_or_drop.rs`, then `arrive` in
 //! `inputs.rs`. [`crate::network`] lists every way in which a message is dropped or delayed.
@@ -174,7 +174,7 @@ impl World {
         true
     }
 
-    /// Gives an event to the nodes that it concerns. These methods call a node only through [`World::with_node`].
+    /// Gives an event to the nodes that it concerns. Each node gets it in a turn: [`World::with_node`].
     fn handle(&mut self, next: Next) {
         match next {
             Next::Arrive { to, packet } => self.arrive(to, packet),

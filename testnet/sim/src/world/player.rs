@@ -35,7 +35,7 @@ impl World {
     }
 
     pub(crate) fn take_news(&mut self) -> Vec<News> {
-        self.observer.as_mut().map(|observer| observer.take_news()).unwrap_or_default()
+        self.observer.as_deref_mut().map(Observer::take_news).unwrap_or_default()
     }
 
     pub(crate) fn collect_news(&mut self, wanted: bool) {

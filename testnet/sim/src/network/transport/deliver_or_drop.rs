@@ -32,7 +32,7 @@ pub(crate) struct InFlight {
 
 /// What becomes of a packet at the end of its way.
 pub(crate) enum Arrival {
-    /// The receiver has closed its end, or the connection is gone: a partition or a cut line has broken it.
+    /// The receiver has closed its end, or the connection is gone, as after a partition or a cut line.
     Dropped,
     /// A partition holds it until it heals.
     Held,
@@ -97,7 +97,7 @@ impl Transport {
         Some(InFlight { arrives_at, to, packet: self.packets.insert(packet) })
     }
 
-    /// Takes a packet whose time has come off the line.
+    /// Decides what becomes of a packet that arrives now.
     pub fn receive(&mut self, to: Endpoint, packet: u32) -> Arrival {
         let Some(packet) = self.packets.remove(packet) else {
             return Arrival::Dropped;
