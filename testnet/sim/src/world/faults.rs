@@ -118,7 +118,7 @@ impl World {
     pub fn adopt(&mut self, host: usize, params: Arc<Params>) {
         let ran = self.hosts[host].node().is_some();
         self.kill(host);
-        self.hosts[host].params = params;
+        self.hosts[host].set_params(params);
         if ran {
             self.start(host);
         }

@@ -38,7 +38,7 @@ pub struct Traffic {
 
 pub struct Host {
     /// The rules that its node knows.
-    pub(crate) params: Arc<Params>,
+    params: Arc<Params>,
     node: Option<Node>,
     disk: Disk,
     config: NodeConfig,
@@ -109,6 +109,11 @@ impl Host {
         self.work = node.chain().tip().work;
         self.node = Some(node);
         Ok(())
+    }
+
+    /// From its next start the node knows these rules.
+    pub(super) fn set_params(&mut self, params: Arc<Params>) {
+        self.params = params;
     }
 
     /// From its next start the node uses this store, and calls these hosts.

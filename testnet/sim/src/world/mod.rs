@@ -91,7 +91,7 @@ pub use crate::world::traffic::Miner;
 pub struct World {
     params: Arc<Params>,
     /// What right clocks showed at the beginning.
-    pub(crate) start: Timestamp,
+    start: Timestamp,
     /// See [`WorldConfig::framed`].
     is_framed: bool,
     /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
