@@ -33,6 +33,8 @@ const MODULES: &[Layered] = &[
     Layered { root: "node/daemon/src/store/open/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/open/moves/mod.rs", first_above_parts: None },
     Layered { root: "node/daemon/src/store/snapshot/mod.rs", first_above_parts: None },
+    Layered { root: "testnet/sim/src/network/mod.rs", first_above_parts: None },
+    Layered { root: "testnet/sim/src/world/mod.rs", first_above_parts: Some("outputs") },
     Layered { root: "testnet/sim/src/play/mod.rs", first_above_parts: Some("controls") },
     Layered { root: "testnet/sim/src/play/attackers/mod.rs", first_above_parts: None },
     Layered { root: "wallet/src/payments/mod.rs", first_above_parts: None },
