@@ -1,14 +1,12 @@
 //! The hosts of a world: first the nodes of the network, then a few spare hosts that run only during an attack.
 
 use tally_node_core::node::Node;
-use tally_node_core::testing;
 use tally_primitives::miner_name::MinerName;
-use tally_primitives::units::Timestamp;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::node_name;
 
 use crate::play::actions::{no_such_node, node_down};
-use crate::world::World;
+use crate::world::{World, start_time};
 
 /// Hosts that attackers have.
 pub(super) const SPARE_HOSTS: usize = 3;
@@ -57,11 +55,6 @@ pub(super) fn name_of(world: &World, host: usize) -> String {
 pub(super) fn memo_of(node: usize) -> Vec<u8> {
     let name: Option<MinerName> = node_name(node).parse().ok();
     name.map(|name| name.memo_part()).unwrap_or_default()
-}
-
-/// What the hosts' clocks show when a world begins. It is the same in every world.
-pub(super) fn start_time() -> Timestamp {
-    testing::now()
 }
 
 /// What the hosts' clocks show after this many virtual milliseconds.

@@ -69,7 +69,7 @@ use crate::play::people::{Order, People};
 use crate::play::recorder::Recorder;
 use crate::play::topology::Topology;
 use crate::world::news::{Alarm, Callback, Letter, News};
-use crate::world::{World, WorldConfig};
+use crate::world::{World, WorldConfig, start_time};
 
 pub use crate::play::actions::{Action, Done};
 pub use crate::play::attackers::eclipse::Siege;
@@ -106,7 +106,7 @@ impl Play {
         };
 
         let mut people = People::new(&settings, random);
-        let history = make_history(&settings, people.all(), hosts::start_time());
+        let history = make_history(&settings, people.all(), start_time());
         let mut mining = Mining::new(&settings, &history.params.target_limit());
 
         let mut world = World::new(WorldConfig {
@@ -261,7 +261,7 @@ impl Play {
 
     /// What the nodes' clocks showed when the world began. Headers have dates by these clocks.
     pub fn began_at(&self) -> Timestamp {
-        hosts::start_time()
+        start_time()
     }
 
     /// The date at a moment of the world, which is given in virtual milliseconds.

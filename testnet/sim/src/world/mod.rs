@@ -87,11 +87,14 @@ pub use crate::world::statistics::{MessageCounts, Observations, Seen};
 pub use crate::world::timeline::Event;
 pub use crate::world::traffic::Miner;
 
+/// What right clocks show at the beginning of every world.
+pub(crate) fn start_time() -> Timestamp {
+    testing::now()
+}
+
 /// A world. All its nodes run the code that the daemon runs.
 pub struct World {
     params: Arc<Params>,
-    /// What right clocks showed at the beginning.
-    start: Timestamp,
     /// See [`WorldConfig::framed`].
     is_framed: bool,
     /// The delay after which a new block is submitted to all hosts, for labs without a network between them.
@@ -121,13 +124,11 @@ impl World {
             params = Arc::new(Params { deployments: config.deployments.clone(), ..Params::clone(&params) });
         }
 
-        let start = testing::now();
         let mut random = Random::new(config.seed);
-        let hosts = host::all(&config, &params, start, &mut random);
+        let hosts = host::all(&config, &params, start_time(), &mut random);
 
         let mut world = World {
             params: params.clone(),
-            start,
             is_framed: config.framed,
             submits_after_ms: None,
             random,
@@ -322,6 +323,6 @@ impl World {
     }
 
     pub(crate) fn host_time(&self, host: usize) -> Timestamp {
-        self.hosts.get(host).map_or(self.start, |machine| machine.read_clock(self.now()))
+        self.hosts.get(host).map_or_else(start_time, |machine| machine.read_clock(self.now()))
     }
 }

@@ -11,11 +11,11 @@ use tally_primitives::units::Height;
 use tally_wire::Message;
 
 use crate::events::short;
-use crate::world::World;
 use crate::world::hostile::{self, Flaw, Malice, Mischief};
 use crate::world::news::What;
 use crate::world::timeline::{Event, Next};
 use crate::world::traffic::Miner;
+use crate::world::{World, start_time};
 
 // Mining.
 impl World {
@@ -188,7 +188,7 @@ impl World {
         let messages = match malice {
             Malice::BreaksRules => self.forge_block(host),
             Malice::Floods => hostile::flood(&self.params, &mut self.random),
-            Malice::Lies => hostile::lies(self.hosts.len(), self.start, &mut self.random),
+            Malice::Lies => hostile::lies(self.hosts.len(), start_time(), &mut self.random),
             Malice::Withholds | Malice::Repeats => Vec::new(),
         };
         self.timeline.note(host, "mischief", &[]);
