@@ -94,7 +94,7 @@ impl RecordId {
 
 /// A record, and where the files have it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Appended {
+pub(super) struct PlacedRecord {
     pub record: RecordId,
     pub place: Place,
 }
@@ -153,9 +153,9 @@ impl BlockFiles {
         Ends { blocks: self.blocks.end(), undo: self.undo.end() }
     }
 
-    pub fn append(&self, record: RecordId, payload: &[u8]) -> Result<Appended> {
+    pub fn append(&self, record: RecordId, payload: &[u8]) -> Result<PlacedRecord> {
         let place = self.of(record.kind).append(&record.hash, payload)?;
-        Ok(Appended { record, place })
+        Ok(PlacedRecord { record, place })
     }
 
     pub fn sync(&self) -> Result<()> {

@@ -15,7 +15,7 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 
 use super::records::Meta;
-use crate::store::flat::{Appended, Ends, Place, RecordId};
+use crate::store::flat::{Ends, Place, PlacedRecord, RecordId};
 
 /// Memory of a coin's change in bytes, including its share of the map's empty places.
 const COIN_BYTES: usize = 107;
@@ -53,7 +53,7 @@ impl WriteBuffer {
     }
 
     /// `ends` are those of the flat files after `appended`.
-    pub fn add(&self, changes: &ChangeSet, appended: &[Appended], ends: Ends) {
+    pub fn add(&self, changes: &ChangeSet, appended: &[PlacedRecord], ends: Ends) {
         lock(&self.buffers).current.add(changes, appended, ends);
     }
 
@@ -243,7 +243,7 @@ impl Buffer {
         self.since.is_some() && (!takes_more_coins || self.log_bytes() > cache_bytes / 2)
     }
 
-    fn add(&mut self, changes: &ChangeSet, appended: &[Appended], ends: Ends) {
+    fn add(&mut self, changes: &ChangeSet, appended: &[PlacedRecord], ends: Ends) {
         for (outpoint, change) in changes.coins.iter() {
             self.add_coin(*outpoint, change);
         }

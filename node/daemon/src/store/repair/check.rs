@@ -7,7 +7,7 @@ use tally_primitives::units::Height;
 
 use crate::store::Store;
 use crate::store::damage::{Result, damaged};
-use crate::store::flat::{Appended, FlatError, Place, RecordId};
+use crate::store::flat::{FlatError, Place, PlacedRecord, RecordId};
 use crate::store::index::Index;
 use crate::store::index::engine::Table;
 use crate::store::index::records::{self, HistoryRow, Meta, TransactionPlace};
@@ -138,15 +138,15 @@ pub(super) fn read_bodies(
     let mut listed = Vec::new();
     store.parts.index.for_each(Table::Places, &[], |key, place: Place| {
         let record = records::record_of(key).ok_or_else(|| damaged("the key of a place is invalid"))?;
-        listed.push(Appended { record, place });
+        listed.push(PlacedRecord { record, place });
         Ok(())
     })?;
 
     // In the files' order, so that the disk is read straight through.
-    listed.sort_unstable_by_key(|Appended { record, place }| (record.kind, *place, record.hash));
+    listed.sort_unstable_by_key(|PlacedRecord { record, place }| (record.kind, *place, record.hash));
 
     let total = listed.len() as u64;
-    for (done, Appended { record, place }) in (1u64..).zip(listed) {
+    for (done, PlacedRecord { record, place }) in (1u64..).zip(listed) {
         if let Err(error) = store.parts.files.read(record, &place) {
             failed(record, error)?;
         }

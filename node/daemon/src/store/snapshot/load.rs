@@ -17,7 +17,7 @@ use super::chunks::{COINS, ChunkKind, ChunkReader, END, HEAD, HEADERS, MAX_PAYLO
 use super::{Head, Progress, Result, SNAPSHOT_VERSION, SnapshotError};
 use crate::store::directory::permissions::act_as_owner;
 use crate::store::directory::{INDEX_DIRECTORY, RULES_FILE};
-use crate::store::flat::{Appended, Kind, RecordId};
+use crate::store::flat::{Kind, PlacedRecord, RecordId};
 use crate::store::index::engine::{Engine, IndexBatch, Table};
 use crate::store::index::records::{self, Meta, Rebuilding, SnapshotBase};
 use crate::store::open::closed_store::{delete_index, engine_of_index, flat_files, remove_if_there};
@@ -139,7 +139,7 @@ impl Loading {
         let files = &self.store.parts.files;
         let body = files.append(RecordId::block(&hash), &encode::encode(&genesis))?;
         let undo = files.append(RecordId::undo(&hash), &encode::encode(&BlockUndo::default()))?;
-        for Appended { record, place } in [body, undo] {
+        for PlacedRecord { record, place } in [body, undo] {
             self.batch.put_record(Table::Places, records::place_key(record), &place);
         }
         Ok(())

@@ -10,7 +10,7 @@ use tally_primitives::hash::BlockHash;
 
 use crate::store::Store;
 use crate::store::damage::Result;
-use crate::store::flat::{Appended, RecordId};
+use crate::store::flat::{PlacedRecord, RecordId};
 
 impl Store {
     pub(super) fn append(&self, changes: &ChangeSet) -> Result<()> {
@@ -27,14 +27,14 @@ impl Store {
         Ok(())
     }
 
-    pub(in crate::store) fn append_block(&self, hash: &BlockHash, block: &Arc<Block>) -> Result<Appended> {
+    pub(in crate::store) fn append_block(&self, hash: &BlockHash, block: &Arc<Block>) -> Result<PlacedRecord> {
         let appended = self.parts.files.append(RecordId::block(hash), &encode::encode(block.as_ref()))?;
         self.parts.recent.add_block(*hash, block);
         Ok(appended)
     }
 
     /// `None` if the files have them already, because the block was connected before.
-    fn append_undo(&self, hash: &BlockHash, undo: &BlockUndo) -> Result<Option<Appended>> {
+    fn append_undo(&self, hash: &BlockHash, undo: &BlockUndo) -> Result<Option<PlacedRecord>> {
         let record = RecordId::undo(hash);
         if self.has_record(record)? {
             return Ok(None);

@@ -8,7 +8,7 @@ use tally_primitives::block::Header;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-use super::lost::recall_lost;
+use super::lost_records::recall_lost;
 use crate::store::damage::{Result, hit};
 use crate::store::flat::search::ScanReport;
 use crate::store::flat::{Found, RecordId};
