@@ -15,17 +15,18 @@
 //! |---|---|
 //! | [`directory`] | the data directory: its names, its lock, and which of its files are the node's |
 //! | [`flat`] | the append-only files of blocks and undo data |
-//! | [`damage`] | the one type through which the modules below `repair` report damage |
+//! | [`damage`] | [`DamageLog`], where readers and writers note damage for the driver |
 //! | [`index`] | the tables of coins, headers and addresses, and the changes that wait for them |
 //!
-//! These two are the plain path. They add methods to [`Store`], which combine its parts.
+//! These two are the plain path. They add methods to [`Store`], which combine its parts. They import no repair, but they
+//! read undo data as the core does, and [`ChainStore::undo`] in this file computes lost ones.
 //!
 //! | module | what |
 //! |---|---|
 //! | [`read`] | blocks and coins for the chain, and queries for RPC |
 //! | [`write`](mod@write) | appending a block, syncing the files, flushing the index, pruning |
 //!
-//! These are needed only at the start, or if something is wrong.
+//! Storing and reading a block need none of these.
 //!
 //! | module | what |
 //! |---|---|
@@ -35,11 +36,11 @@
 //!
 //! # The order of locks
 //!
-//! Each part keeps its lock to itself. A thread that holds one lock takes another only further down in this list:
+//! Each part owns its locks. A thread that holds one takes the lock of another part only further down in this list:
 //!
 //! 1. The [`Schedule`]. It looks at the index and the buffer to choose the next step.
-//! 2. The description of the [`Index`]. A commit holds it for writing, and a [`View`](read::query::View) for reading. So a
-//!    thread that has a view must not call [`Store::settle`], or read the description again.
+//! 2. The [`Meta`] of the [`Index`]. A commit holds this lock for writing. It is the only one whose guard leaves its part:
+//!    a [`View`](read::query::View) or a check holds it for reading.
 //! 3. A sync of the [`FlatFiles`](flat::FlatFiles), and the locks inside the index's engine.
 //! 4. All others: the [`WriteBuffer`], the ends of the flat files, [`RecentBlocks`], [`Subtotals`], [`Filters`] and the
 //!    [`DamageLog`]. Their holders take no further lock.
@@ -89,7 +90,7 @@ pub use self::open::{Decision, Inspection, LockedDirectory, Opened};
 pub use self::write::schedule::DELAY;
 pub use self::write::threads::StoreWriter;
 
-/// A handle to the store; all clones use the same store. Readers do not wait for writes.
+/// A handle to the store; all clones use the same store. Reading a block or a coin does not wait for writes.
 #[derive(Clone)]
 pub struct Store {
     parts: Arc<Parts>,
@@ -111,7 +112,7 @@ struct Parts {
     recent: RecentBlocks,
     subtotals: Subtotals,
 
-    // Found out since the store was opened. It outlives a node that halts and starts again.
+    // Found out since the store was opened.
     damage: Arc<DamageLog>,
     has_batch_disagreed: AtomicBool,
     is_snapshot_verified: AtomicBool,
@@ -271,7 +272,8 @@ impl ChainStore for Store {
         Ok(place.map(|place| (u64::from(place.file) << u32::BITS) + place.offset))
     }
 
-    /// The only read that falls back on `repair`: a reorg cannot wait until the driver has replaced lost undo data.
+    /// The only read that falls back on `repair`. A reorg and its flush cannot wait until the driver has replaced lost
+    /// undo data.
     fn undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {
         match self.read_undo(hash)? {
             None if self.damage().is_lost(RecordId::undo(hash)) => repair::compute_undo(self, hash),

@@ -1,4 +1,4 @@
-//! Damage on the line. The receiver's decoder notices it and rejects the frame, so its message is lost.
+//! Damage on the line. The receiver's decoder rejects the frame, and its node closes the connection.
 
 use tally_node_core::input::Random;
 

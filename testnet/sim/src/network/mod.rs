@@ -5,13 +5,13 @@
 //! Hosts talk over a model of TCP, so an open connection never skips a message. `transport/deliver_or_drop.rs` decides
 //! on every message, and drops it only if its connection is closed or gone.
 //!
-//! | cause | what happens to a message | where |
+//! | cause | what happens to a message | where the cause is modelled |
 //! |---|---|---|
 //! | a closed connection | dropped when it is sent, or when it arrives | `transport/deliver_or_drop.rs` |
 //! | a cut line, or a partition that breaks | dropped on arrival: its connection is gone | `partitions_and_cuts.rs` |
 //! | a partition that stalls | held until the partition heals | `partitions_and_cuts.rs` |
 //! | packet loss | only delayed: TCP sends the packet again | `loss_as_delay.rs` |
-//! | damage | its frame arrives with a wrong bit, and the receiver's decoder rejects it | `bit_flips.rs` |
+//! | damage | its frame arrives with a wrong bit, and the receiver closes the connection | `bit_flips.rs` |
 //!
 //! A hostile owner may also withhold a message before it reaches the network ([`crate::world::hostile`]).
 //!
@@ -31,7 +31,7 @@
 //! | `bit_flips` | damage to pieces of frames |
 //! | [`connection`] | connections, and the state of their ends |
 //! | `partitions_and_cuts` | which hosts cannot reach each other |
-//! | `transport` | owns the state of the network; opens and closes connections, and delivers or drops packets |
+//! | `transport` | owns the connections and the packets on their way, and delivers or drops these |
 
 pub mod address;
 mod bandwidth;

@@ -166,7 +166,8 @@ impl Host {
         self.date_ahead_ms = ahead_ms;
     }
 
-    /// When the node needs a tick, unless one is scheduled by then already. The caller must schedule it.
+    /// Returns the time of the next tick, which the caller must schedule. `None` if the node needs none, or if an
+    /// early enough one is scheduled already.
     pub(super) fn plan_tick(&mut self, now: VirtualTime) -> Option<VirtualTime> {
         let timeout = self.node.as_ref()?.next_timeout()?;
         let due = self.clock.when(timeout).max(now);

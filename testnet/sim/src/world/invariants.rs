@@ -1,5 +1,8 @@
 //! What must hold at every moment, and the violations so far. [`checkers`](super::checkers) has what must hold at the
 //! end.
+//!
+//! The checks here need state: work, supply and ticks. The others are where their event happens, and call
+//! [`Invariants::report`]. For example, `outputs` reports a node that halts or accuses an honest peer.
 
 use std::sync::Arc;
 

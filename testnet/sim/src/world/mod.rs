@@ -7,7 +7,7 @@
 //! events, and checks its chain.
 //!
 //! To follow a message, read `send` in `outputs.rs`, then `network/transport/deliver_or_drop.rs`, then `arrive` in
-//! `inputs.rs`. [`crate::network`] lists every way in which a message is dropped or delayed.
+//! `inputs.rs`. [`crate::network`] lists every way in which a message is dropped.
 //!
 //! # Map
 //!
@@ -24,7 +24,7 @@
 //! | [`host`] | a node with its store and its clock, and how it dies |
 //! | [`traffic`] | when miners find blocks, and which coins the payer spends |
 //! | [`news`] | what a player sees of a world |
-//! | `observer` | collects that |
+//! | `observer` | collects the news and the messages that a player sees |
 //! | `timeline` | the clock, the event queue and the event log |
 //! | `statistics` | counts of steps, messages, blocks and bytes |
 //! | `invariants` | what must hold at every moment, and the violations so far |
@@ -38,7 +38,7 @@
 //! | `workload` | blocks, payments and hostile messages enter the network |
 //! | `faults` | partitions, cut lines and crashes begin and end |
 //! | `player` | what [`crate::play`] needs of a world |
-//! | `late_joiner` | the last act of a random world |
+//! | `late_joiner` | a miner joins at the end, and must confirm the payments that it missed |
 //! | [`checkers`] | what must hold at the end |
 
 pub mod checkers;
@@ -87,7 +87,7 @@ pub use crate::world::statistics::{MessageCounts, Observations, Seen};
 pub use crate::world::timeline::Event;
 pub use crate::world::traffic::Miner;
 
-/// What right clocks show at the beginning of every world.
+/// What correct clocks show at the beginning of every world.
 pub(crate) fn start_time() -> Timestamp {
     testing::now()
 }

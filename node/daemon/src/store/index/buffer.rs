@@ -1,6 +1,7 @@
 //! The changes that wait for the next flush, and the limit of their memory.
 //!
-//! They are all that a kill loses. The flat files have their blocks, so the next start computes them again.
+//! A kill loses them. The flat files have their blocks, so the next start connects those again. Headers without a block
+//! come from the peers again.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;

@@ -1,4 +1,4 @@
-//! The index: tables of coins, headers and addresses. All of it follows from the blocks.
+//! The index: tables of coins, headers and addresses. It is derived from the blocks.
 //!
 //! | module | what |
 //! |---|---|

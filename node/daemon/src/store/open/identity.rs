@@ -1,4 +1,4 @@
-//! Whose a data directory is: whether it is a node's, and which chain it belongs to.
+//! Checks that a directory belongs to a node, and to this chain.
 
 use std::fs;
 use std::io::ErrorKind;

@@ -32,7 +32,8 @@ pub fn open_on_trial(engine: Engine, directory: &Path) -> Result<Box<dyn IndexSt
 struct SledWithBackup {
     index: SledIndex,
     directory: PathBuf,
-    /// After `index`, so that it comes back when the database is closed. `None` after the trial, or without room for it.
+    /// Dropping it restores the files. It is declared after `index`, so that sled has closed them by then. `None` after
+    /// the trial, or if the disk has no room for it.
     backup: Mutex<Option<Backup>>,
 }
 
@@ -81,6 +82,14 @@ impl IndexStore for SledWithBackup {
 
     fn verify(&self) -> Result<()> {
         self.index.verify()
+    }
+
+    fn tidy(&self) {
+        self.index.tidy();
+    }
+
+    fn hurry(&self) {
+        self.index.hurry();
     }
 
     fn batch_limit(&self) -> usize {

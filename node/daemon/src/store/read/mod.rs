@@ -1,5 +1,5 @@
-//! Reading from the store. A reader sees a change as soon as it is appended, because it looks into the write buffer
-//! before the index. Only queries wait for a flush.
+//! Reading from the store. Blocks and coins are visible as soon as they are appended, because their readers look into the
+//! write buffer before the index. A query reads only the index, so it waits for a flush first.
 //!
 //! | module | what |
 //! |---|---|

@@ -18,6 +18,9 @@ use crate::store::index::records::{self, HistoryRow, LockTag, Meta, TransactionP
 type Rows = Vec<(TransactionPlace, HistoryRow)>;
 
 /// One state of the index. No changes are written while this exists, so drop it soon.
+///
+/// Until then, its thread must not call a method of the store that locks the index again, such as `view`, `settle`,
+/// `meta`, `holdings` or `blocks_from`: a commit that waits in between would block both forever.
 pub struct View<'a> {
     index: &'a Index,
     meta: std::sync::RwLockReadGuard<'a, Meta>,

@@ -1,4 +1,4 @@
-//! Finds damage by reading everything. These checks change nothing.
+//! Finds damage by reading everything.
 
 use tally_node_core::chain::store::{BlockStatus, CoinStats, IndexRecord};
 use tally_primitives::hash::BlockHash;
@@ -81,7 +81,7 @@ fn check_utxo_set(index: &Index, meta: &Meta) -> Result<u64> {
     )))
 }
 
-/// Returns their number.
+/// Returns the number of headers.
 fn check_headers(index: &Index) -> Result<u64> {
     let mut headers = 0;
     index.for_each(Table::Headers, &[], |key, record: IndexRecord| {

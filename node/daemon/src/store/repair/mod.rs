@@ -1,8 +1,8 @@
 //! Finishes what a kill has interrupted, finds damage, and replaces what is lost.
 //!
 //! Each kind of damage has its repair: a block is downloaded again, undo data are computed from the blocks, and a
-//! damaged index is rebuilt as a whole. All of this is functions and not methods of the store, so a module that repairs
-//! has to import them.
+//! damaged index is rebuilt as a whole. The repairs are free functions, so a caller must import them, and the check of
+//! layers sees that.
 //!
 //! | module | what |
 //! |---|---|

@@ -32,7 +32,7 @@ struct OldFile {
     id: FileId,
 }
 
-/// Belongs to the thread that flushes the index, because only that thread may commit.
+/// Belongs to the thread that flushes the index, because no other thread may commit while that one runs.
 pub(in crate::store) struct Pruner<'a> {
     /// Maximum size of the flat files in bytes.
     target: Option<u64>,

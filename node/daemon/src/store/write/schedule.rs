@@ -208,8 +208,8 @@ impl Schedule {
         self.change(|progress| progress.synced = upto);
     }
 
-    /// Wakes [`Schedule::wait_for_room`]. That holds the lock from its look at the buffer until it waits, so taking the
-    /// lock here makes sure that it is waiting, or has not looked yet.
+    /// Wakes [`Schedule::wait_for_room`]. That function holds the lock from checking the buffer until it waits. So
+    /// this one takes the lock too, or the notification could come in between and be lost.
     pub(super) fn note_empty_buffer(&self) {
         self.change(|_| ());
     }

@@ -53,7 +53,8 @@ pub struct Sample {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Replayed {
-    /// All ledgers accepted every payment and agreed after every block. Replays change no balance with nonces.
+    /// All ledgers accepted every payment and agreed after every block. On the ledger with nonces, a replay
+    /// changes no balance.
     balances_agree: bool,
     /// Replays that succeeded on each ledger.
     with_coins: u32,

@@ -40,7 +40,7 @@ pub(crate) enum Arrival {
     Closed,
     /// A message, and its counted bytes.
     Message(Message, usize),
-    /// The frames that this piece completes. A damaged frame is an error, and its message is lost.
+    /// The frames that this piece completes. A damaged frame is an error.
     Frames(Vec<Result<Message, FrameError>>),
 }
 

@@ -1,4 +1,4 @@
-//! The eclipse attack: the attacker is all peers of one node, and spends a coin twice.
+//! The eclipse attack: the attacker controls all peers of one node, and spends a coin twice.
 
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::Eclipse;
