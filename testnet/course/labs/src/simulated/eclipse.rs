@@ -31,7 +31,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
 use tally_wire::{Message, Services, Version};
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series, Share, Uncertain};
+use crate::lab::{About, Axis, Lab, Row, Run, Series, Share, Uncertain, mean_of};
 
 /// Addresses that the node has heard of.
 const ADDRESSES: usize = 400;
@@ -90,8 +90,8 @@ impl Lab for Eclipse {
         Row::new(share, &open, theory, open.allows(theory) && defended.hits == 0).with([
             ("f^8", share.powi(8)),
             ("defended", defended.value()),
-            ("hostile_peers", Estimate::over(samples, |peers| peers.without_defences as f64).mean),
-            ("hostile_peers_defended", Estimate::over(samples, |peers| peers.defended as f64).mean),
+            ("hostile_peers", mean_of(samples, |peers| peers.without_defences as f64)),
+            ("hostile_peers_defended", mean_of(samples, |peers| peers.defended as f64)),
         ])
     }
 

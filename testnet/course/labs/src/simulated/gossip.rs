@@ -17,7 +17,7 @@ use tally_sim::network::{Link, Network, Topology, neighbours};
 use tally_sim::world::{World, WorldConfig};
 use tally_wire::MessageKind;
 
-use crate::lab::{About, Axis, Estimate, Lab, Row, Run, Series};
+use crate::lab::{About, Axis, Lab, Row, Run, Series, mean_of};
 
 pub const SIZES: [usize; 5] = [10, 30, 100, 300, 1_000];
 
@@ -132,7 +132,7 @@ impl Lab for Gossip {
     }
 
     fn row(&self, nodes: &usize, samples: &[Sample]) -> Row {
-        let mean = |figure: fn(&Sample) -> u64| Estimate::over(samples, |sample| figure(sample) as f64).mean;
+        let mean = |figure: fn(&Sample) -> u64| mean_of(samples, |sample| figure(sample) as f64);
         let measured = mean(|sample| sample.flood_messages);
         let pass = samples.iter().all(Sample::matches_theory);
         Row::exact(*nodes as f64, measured, mean(Sample::flood_theory), pass).with([

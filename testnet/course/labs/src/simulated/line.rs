@@ -270,9 +270,9 @@ impl Lab for LineLab {
 
     fn figures(&self, _: &[Row], samples: &[Sample]) -> Figures {
         vec![
-            ("window_with_loss", Estimate::over(samples, |sample| sample.window).mean),
+            ("window_with_loss", mean_of(samples, |sample| sample.window)),
             ("window_with_loss_theory", self.mean_window()),
-            ("mbit_with_loss", Estimate::over(samples, |sample| sample.mbit).mean),
+            ("mbit_with_loss", mean_of(samples, |sample| sample.mbit)),
             ("mbit_with_loss_theory", self.mathis_mbit()),
         ]
     }
