@@ -43,7 +43,8 @@ pub(super) fn delay_micros(bytes: usize, one_way_micros: u64, loss: u64, random:
 fn any_of(segments: usize, loss: u64) -> u64 {
     let kept = MILLION - loss.min(MILLION);
     let mut all_kept = MILLION;
-    let (mut square, mut left) = (kept, segments);
+    let mut square = kept;
+    let mut left = segments;
     // kept ^ segments by repeated squaring, in whole millionths: the same on every machine.
     while left > 0 {
         if left % 2 == 1 {

@@ -37,7 +37,8 @@ impl Topology {
             }
             Topology::Random { extra_links } => {
                 for _ in 0..extra_links {
-                    let (a, b) = (random.index(hosts), random.index(hosts));
+                    let a = random.index(hosts);
+                    let b = random.index(hosts);
                     if a != b && !links.contains(&(b, a)) {
                         links.insert((a, b));
                     }

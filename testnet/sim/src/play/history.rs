@@ -62,7 +62,8 @@ pub fn make_history(settings: &Settings, people: &[Person], now: Timestamp) -> H
     let mut chain = Chain::open(params.clone(), Box::new(disk.clone())).expect("an empty store opens");
     store_changes(&mut chain, &disk);
     let rewards = people.last().map_or_else(|| testing::lock_of(&testing::rich_key()), |miner| miner.lock);
-    let (shares, mut random) = (settings.all_shares(), Random::new(!u64::from(settings.seed)));
+    let shares = settings.all_shares();
+    let mut random = Random::new(!u64::from(settings.seed));
     for time in times {
         // Each node found blocks as often as its hash rate says.
         let memo = memo_of(draw_by_share(&shares, &mut random));
@@ -75,7 +76,8 @@ pub fn make_history(settings: &Settings, people: &[Person], now: Timestamp) -> H
 }
 
 fn next_block(chain: &Chain, time: u32, rewards: LockHash, memo: &[u8]) -> Block {
-    let (tip, height) = (chain.tip(), chain.tip().height.next());
+    let tip = chain.tip();
+    let height = tip.height.next();
     let reward = Output { value: subsidy(chain.params(), height), lock: rewards };
     let header = Header {
         version: VERSION_TOP_BITS,
@@ -139,7 +141,8 @@ fn times(settings: &Settings) -> Vec<u32> {
     let ahead = doublings(settings) * settings.half_life_blocks * spacing;
     // The schedule begins with the first block.
     let mut times = vec![0, spacing];
-    let (mut fast, mut time) = (0, spacing);
+    let mut fast = 0;
+    let mut time = spacing;
     while fast * spacing < ahead + (time - spacing) {
         let latest = times.get(times.len().saturating_sub(MEDIAN_TIME_SPAN)..).unwrap_or_default();
         time = time.max(median_time_past(latest) + 1);

@@ -85,7 +85,8 @@ pub(crate) async fn spent_coins(context: &Context, located: &Located) -> Result<
 }
 
 pub(super) fn coin(core: &Core, outpoint: &OutPoint) -> Option<Coin> {
-    let (chain, mempool) = (core.node.chain(), core.node.mempool());
+    let chain = core.node.chain();
+    let mempool = core.node.mempool();
     match mempool.output(outpoint) {
         Some(output) => Some(Coin { output, height: chain.tip().height.next(), coinbase: false }),
         None => chain.coin(outpoint).ok().flatten(),

@@ -73,7 +73,8 @@ pub fn check_password_file(path: &Path) {
 
 /// Returns the name of a file that may be shared on purpose, if there is one. Then only the node's files are closed.
 fn close_directory(data_dir: &Path) -> io::Result<Option<String>> {
-    let (mut outcome, mut shared) = (Ok(()), None);
+    let mut outcome = Ok(());
+    let mut shared = None;
     for entry in list_directory(data_dir)? {
         if entry.file_name().to_str().is_some_and(is_node_file_name) {
             outcome = outcome.and(close_node_file(&entry.path()));

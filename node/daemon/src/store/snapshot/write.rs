@@ -33,7 +33,8 @@ pub fn write(store: &Store, path: &Path, depth: u32, progress: Progress<'_>) -> 
     let tip = meta.tip.ok_or(SnapshotError::TooShort { height: Height::GENESIS, depth })?;
     let top = header(&view, &tip)?.height;
     let height = top.checked_sub_blocks(depth).ok_or(SnapshotError::TooShort { height: top, depth })?;
-    let (mut older, mut stats) = (Older::new(), meta.stats);
+    let mut older = Older::new();
+    let mut stats = meta.stats;
     walk_back(store, &view, height..=top, &mut stats, |outpoint, coin| {
         older.insert(outpoint, coin);
     })?;
@@ -73,7 +74,8 @@ pub fn coins_at(store: &Store, height: Height) -> Result<(BlockHash, SetDigest)>
 /// could deadlock with a commit.
 fn consistent_view(store: &Store) -> (Meta, View<'_>) {
     loop {
-        let (meta, view) = (store.meta(), store.view());
+        let meta = store.meta();
+        let view = store.view();
         if view.tip() == meta.tip {
             return (meta, view);
         }
@@ -98,7 +100,8 @@ fn walk_back(
         let undo = if has_undo { store.undo(&block_hash)?.ok_or_else(missing)?.spent } else { Vec::new() };
         let mut spent = undo.iter().rev();
         for transaction in block.transactions.iter().rev() {
-            let (txid, coinbase) = (transaction.txid(), transaction.is_coinbase());
+            let txid = transaction.txid();
+            let coinbase = transaction.is_coinbase();
             for (index, output) in (0u32..).zip(&transaction.outputs) {
                 let outpoint = OutPoint { txid, index };
                 stats.remove(&outpoint, &Coin { output: *output, height: above, coinbase });

@@ -87,7 +87,8 @@ impl FromStr for Story {
         let mut story = Story { check: read_check(before), ..Story::default() };
         let mut known: Vec<&str> = Vec::new();
         // Actions can only be read when all settings are known.
-        let (mut actions, mut packed) = (None, None);
+        let mut actions = None;
+        let mut packed = None;
         for part in parts {
             let (key, value) =
                 part.split_once('=').ok_or_else(|| damaged(part, "a setting is written as name=value"))?;

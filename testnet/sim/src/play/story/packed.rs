@@ -120,11 +120,13 @@ pub(super) fn pack_actions(settings: &Settings, actions: &[(u64, Action)]) -> St
 }
 
 fn pack_action(writer: &mut Writer, settings: &Settings, action: &Action) {
-    let (node_bits, person_bits) = (bits_below(settings.nodes), bits_below(settings.people + 1));
+    let node_bits = bits_below(settings.nodes);
+    let person_bits = bits_below(settings.people + 1);
     let ((kind, (_, _, fields)), values) = take_apart(action);
     writer.fixed(kind as u64, KIND_BITS);
     for (name, field) in fields {
-        let (value, places) = (&values[name], places(&values[name]));
+        let value = &values[name];
+        let places = places(value);
         match field {
             Field::Node => places.iter().for_each(|node| writer.fixed(*node as u64, node_bits)),
             Field::MaybeNode => {
@@ -142,9 +144,11 @@ fn pack_action(writer: &mut Writer, settings: &Settings, action: &Action) {
 }
 
 fn pack_amount(writer: &mut Writer, amount: Amount) {
-    let (mut number, mut power) = (amount.to_notches(), 0);
-    while number > 0 && number % 10 == 0 && power < MAX_POWER {
-        (number, power) = (number / 10, power + 1);
+    let mut number = amount.to_notches();
+    let mut power = 0;
+    while number > 0 && number.is_multiple_of(10) && power < MAX_POWER {
+        number /= 10;
+        power += 1;
     }
     writer.fixed(power.into(), POWER_BITS);
     writer.golomb(number, DIGITS);
@@ -155,7 +159,8 @@ pub(super) fn unpack_actions(settings: &Settings, text: &str) -> Result<Vec<(u64
     let mut reader = Reader { signs: text.bytes(), sign: 0, bits: 0 };
     let mut read = || {
         let count = reader.golomb(COUNT)?;
-        let (mut actions, mut at_ms) = (Vec::new(), 0_u64);
+        let mut actions = Vec::new();
+        let mut at_ms = 0_u64;
         for _ in 0..count {
             at_ms = at_ms.checked_add(reader.golomb(TIME)?)?;
             actions.push((at_ms, unpack_action(&mut reader, settings)?));

@@ -139,7 +139,8 @@ fn read_side(parts: &[&str]) -> Result<Vec<usize>, Refusal> {
     let mut side = Vec::new();
     for part in parts {
         let (first, last) = part.split_once("..").unwrap_or((part, part));
-        let (first, last) = (number::<usize>(first)?, number::<usize>(last)?);
+        let first = number::<usize>(first)?;
+        let last = number::<usize>(last)?;
         if first == 0 || last < first || last > crate::play::settings::MAX_NODES {
             return Err(damaged(part, "nodes are numbered from 1 to 500"));
         }

@@ -11,7 +11,8 @@ use crate::store::{OpenError, Store, StoreConfig};
 fn files_of_somebody_else_survive_a_wrong_directory() {
     for name in NAMES {
         let directory = tempfile::tempdir().unwrap();
-        let (config, path) = (StoreConfig::new(directory.path(), Params::devnet().genesis_hash()), directory.path());
+        let path = directory.path();
+        let config = StoreConfig::new(path, Params::devnet().genesis_hash());
         fs::write(path.join("thesis.txt"), "years of work").unwrap();
         fs::write(path.join(name), "years of work").unwrap();
         let error = Store::open(&config).err().unwrap();
