@@ -239,7 +239,6 @@ impl StoreWatch {
     }
 }
 
-/// What the core reads.
 impl ChainStore for Store {
     fn index(&self) -> Result<Vec<IndexRecord>> {
         let mut records = Vec::new();

@@ -77,7 +77,7 @@ impl Store {
     }
 }
 
-/// Where the records are.
+/// The places of records in the flat files.
 impl Store {
     pub(in crate::store) fn place(&self, record: RecordId) -> Result<Option<Place>> {
         match self.parts.buffer.place(record) {
@@ -100,7 +100,7 @@ impl Store {
     }
 }
 
-/// Which blocks the store has.
+/// The range of stored blocks. Pruning and a snapshot shorten it.
 impl Store {
     /// The height from which all blocks of the chain are stored, with their undo data.
     pub fn blocks_from(&self) -> Height {

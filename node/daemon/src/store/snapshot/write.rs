@@ -82,9 +82,9 @@ fn consistent_view(store: &Store) -> (Meta, View<'_>) {
     }
 }
 
-/// Takes the figures of the coin set back from the highest block of a range to its lowest. Visits each coin that changes,
-/// with its older state: `None` if it did not exist yet. The latest change comes first, so a coin that was made and spent
-/// is visited last as not existing.
+/// Undoes the blocks above the lowest one of a range, the highest first, and updates `stats`. Calls `visit` for each
+/// changed coin with its earlier state, which is `None` if it did not exist yet. So the last call for a coin that was
+/// made and spent has `None`.
 fn walk_back(
     store: &Store,
     view: &View<'_>,

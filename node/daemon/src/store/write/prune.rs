@@ -25,7 +25,7 @@ struct FileId {
     number: u32,
 }
 
-/// A file that may be deleted. The least one has the deepest blocks.
+/// A file that may be deleted. The file with the oldest blocks sorts first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct OldFile {
     highest_block: Height,

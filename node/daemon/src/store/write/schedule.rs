@@ -257,7 +257,7 @@ impl Schedule {
     }
 }
 
-/// How far the change sets have come.
+/// How many change sets are appended, synced and flushed, and which replies wait for that.
 #[derive(Default)]
 struct Progress {
     /// When the last one came, and how long the index waits after it.
