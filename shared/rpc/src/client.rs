@@ -22,13 +22,14 @@ use ureq::unversioned::transport::{Connector, TcpConnector};
 
 use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos};
 use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderInfo, TxOutSetInfo};
+use crate::cookie_scope::{CookieScope, is_this_machine};
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
 use crate::fate::{Found, TransactionFate};
 use crate::jsonrpc::{Request, Response};
 use crate::mempool::{FeeEstimate, FeeForecast, MempoolEntry, MempoolInfo, MempoolQueue};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};
 use crate::network::{NetworkInfo, PeerInfo};
-use crate::node_file::{self, NodeFile};
+use crate::node_file::{self, NODE_FILE, NodeFile};
 use crate::transaction::{AcceptVerdict, TransactionInfo};
 use crate::{auth, token};
 
@@ -37,12 +38,16 @@ mod proxy;
 mod resolver;
 
 use connector::{Failure, TlsConnector, server_of};
+use resolver::HostResolver;
 
 /// The longest answer in bytes. A verbose block of 1 MB with small transactions has less.
 const MAX_ANSWER_BYTES: u64 = 64 << 20;
 
 /// The longest reason of a server that refuses us, in characters.
 const MAX_REASON: usize = 300;
+
+/// The reason of a refusal if the client has sent no credentials.
+const WANTS_CREDENTIALS: &str = "it wants a cookie, a password or a token";
 
 /// How the client proves that it may use the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -161,6 +166,7 @@ pub struct Client {
     agent: Agent,
     url: String,
     auth: Auth,
+    cookie_scope: CookieScope,
     timeouts: Timeouts,
     known: Option<KnownServers>,
     own_node: Option<PathBuf>,
@@ -190,6 +196,7 @@ impl Client {
             agent: Agent::new_with_defaults(),
             url,
             auth,
+            cookie_scope: CookieScope::Anywhere,
             timeouts,
             known: KnownServers::of_user(),
             own_node,
@@ -218,6 +225,13 @@ impl Client {
         Client { own_node: Some(directory.to_owned()), ..self }.connected_anew()
     }
 
+    /// Sends the cookie only to a server within `scope`, and calls any other without credentials. The client checks
+    /// each time that it reads the cookie, because a node may start again at another address.
+    #[must_use]
+    pub fn with_cookie_scope(self, scope: CookieScope) -> Client {
+        Client { cookie_scope: scope, ..self }.connected_anew()
+    }
+
     fn connected_anew(self) -> Client {
         let config = Agent::config_builder()
             // A proxy from the environment would send the cookie to another machine.
@@ -238,7 +252,8 @@ impl Client {
             Auth::Certificate(path) => Some(path.clone()),
             _ => None,
         };
-        Client { agent: agent(config, trust, certificate), ..self }
+        let own_node = self.own_node.clone().filter(|_| self.cookie_scope != CookieScope::Anywhere);
+        Client { agent: agent_with_resolver(config, trust, certificate, HostResolver { own_node }), ..self }
     }
 
     /// Lowers the time limit of each call to `limit`, if it is higher.
@@ -311,13 +326,13 @@ impl Client {
         let fresh = self.read_authorization()?;
         let (status, answer) = self.post_once(limit, method, body, fresh.as_deref())?;
         if [401, 403, 426, 429].contains(&status) {
-            return Err(self.unauthorized(self.why_refused(status, &answer)));
+            return Err(self.unauthorized(self.why_refused(status, &answer, fresh.is_some())));
         }
         *known() = fresh;
         Ok(answer)
     }
 
-    fn why_refused(&self, status: u16, answer: &[u8]) -> String {
+    fn why_refused(&self, status: u16, answer: &[u8], has_sent_credentials: bool) -> String {
         let said = |otherwise: &str| {
             let text: String = String::from_utf8_lossy(answer).trim().chars().take(MAX_REASON).collect();
             if text.is_empty() { otherwise.to_owned() } else { printable::one_line(&text) }
@@ -329,11 +344,16 @@ impl Client {
             }
             _ if status == 426 => said("it only speaks TLS: use https://"),
             _ if status == 429 => said("it has had too many wrong passwords from here"),
-            Auth::CookieFile(path) => format!("the cookie in {} is not this node's", path.display()),
+            Auth::CookieFile(path) if has_sent_credentials => {
+                format!("the cookie in {} is not this node's", path.display())
+            }
+            Auth::CookieFile(path) if path.exists() => {
+                format!("{WANTS_CREDENTIALS}, and {} is only for the address in its node's {NODE_FILE}", path.display())
+            }
             Auth::UserPass { user, .. } => format!("wrong password for user {user:?}"),
             Auth::Token(_) | Auth::TokenFile(_) => said("the token is not valid there"),
             Auth::Certificate(_) => said("the certificate is not known there"),
-            Auth::None => "it wants a cookie, a password or a token".to_owned(),
+            Auth::CookieFile(_) | Auth::None => WANTS_CREDENTIALS.to_owned(),
         }
     }
 
@@ -389,15 +409,36 @@ impl Client {
                 Ok(token) => self.bearer(&token),
                 Err(error) => Err(self.unauthorized(format!("cannot read the token in {}: {error}", path.display()))),
             },
-            // People copy cookies from other machines, and shells save them in their own way.
-            Auth::CookieFile(path) => match node_file::read(path).and_then(|bytes| Ok(text::decode(&bytes)?)) {
-                Ok(cookie) => Ok(Some(auth::basic(cookie.trim().lines().next().unwrap_or_default()))),
-                Err(error) if error.kind() == ErrorKind::NotFound => {
-                    // The node deletes its cookie when it stops. Without a cookie it is not running.
-                    Err(self.unreachable(format!("there is no cookie {}", path.display())))
-                }
-                Err(error) => Err(self.unauthorized(format!("cannot read {}: {error}", path.display()))),
-            },
+            Auth::CookieFile(path) => self.cookie_for_server(path),
+        }
+    }
+
+    /// `None` if the server must not get the cookie.
+    fn cookie_for_server(&self, path: &Path) -> Result<Option<String>, ClientError> {
+        // The cookie comes first, so that the address cannot be that of an earlier start.
+        let cookie = self.read_cookie(path);
+        let node = path.parent().and_then(NodeFile::read);
+        if self.cookie_scope.allows(&self.url, node.as_ref()) {
+            return cookie.map(Some);
+        }
+
+        // This may be the address of the own node, which is stopped or still starting.
+        if node.is_none() && is_this_machine(&self.url) {
+            let reason = format!("there is no {NODE_FILE} beside the cookie {}", path.display());
+            return Err(cookie.err().unwrap_or_else(|| self.unreachable(reason)));
+        }
+        Ok(None)
+    }
+
+    fn read_cookie(&self, path: &Path) -> Result<String, ClientError> {
+        // People copy cookies from other machines, and shells save them in their own way.
+        match node_file::read(path).and_then(|bytes| Ok(text::decode(&bytes)?)) {
+            Ok(cookie) => Ok(auth::basic(cookie.trim().lines().next().unwrap_or_default())),
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                // The node deletes its cookie when it stops. Without a cookie it is not running.
+                Err(self.unreachable(format!("there is no cookie {}", path.display())))
+            }
+            Err(error) => Err(self.unauthorized(format!("cannot read {}: {error}", path.display()))),
         }
     }
 
@@ -431,8 +472,12 @@ impl Client {
 
 /// Speaks HTTP, and TLS with a server that it trusts. Other servers of ours need it, too: those with pages.
 pub fn agent(config: Config, trust: Trust, certificate: Option<PathBuf>) -> Agent {
+    agent_with_resolver(config, trust, certificate, HostResolver::default())
+}
+
+fn agent_with_resolver(config: Config, trust: Trust, certificate: Option<PathBuf>, resolver: HostResolver) -> Agent {
     let tls = TlsConnector { trust: Arc::new(trust), certificate };
-    Agent::with_parts(config, ().chain(TcpConnector::default()).chain(tls), resolver::HostResolver)
+    Agent::with_parts(config, ().chain(TcpConnector::default()).chain(tls), resolver)
 }
 
 /// How long a long poll may wait; the node answers after 60 s at the latest.

@@ -35,6 +35,7 @@
 //! | [`network`] | results about peers |
 //! | [`address`] | results about addresses, which wallets ask for |
 //! | [`events`] | chain events, and how to subscribe to them |
+//! | `cookie_scope` | which servers get a node's cookie (feature `client`) |
 //! | `client` | the blocking client (feature `client`) |
 //! | `own_node` | finds the node that the user runs on this machine (feature `client`) |
 //! | `testing` | blocks that tests mine themselves (feature `testing`) |
@@ -47,6 +48,8 @@ pub mod auth;
 pub mod chain;
 #[cfg(feature = "client")]
 pub mod client;
+#[cfg(feature = "client")]
+pub mod cookie_scope;
 pub mod error;
 pub mod events;
 pub mod fate;

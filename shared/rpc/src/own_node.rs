@@ -43,8 +43,8 @@ impl OwnNode {
         answers.then(|| node.rpc_url())
     }
 
-    /// What a node of this machine at `url` wants. A password lasts longer than a cookie, so only the very node gets
-    /// it.
+    /// The node's password if it answers at `url`, else its cookie. A client with that cookie needs
+    /// [`CookieScope::OwnNode`](crate::cookie_scope::CookieScope::OwnNode).
     pub fn auth(&self, url: &str) -> Auth {
         let setting = |key: &str| Some(self.settings.get(key)?.as_str()?.to_owned());
         let account = setting("rpc-user").zip(setting("rpc-password"));

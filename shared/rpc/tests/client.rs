@@ -4,12 +4,14 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
 use tally_testing::port::ClosedPort;
@@ -133,6 +135,56 @@ fn a_refused_cookie_is_read_again() {
     assert!(client.block_count().is_ok());
     let other = Client::new(client.url(), Auth::CookieFile(cookie));
     assert!(matches!(other.block_count(), Err(ClientError::Unauthorized { .. })));
+}
+
+/// Writes the files of a node that answers at `url`.
+fn start_node_in(directory: &Path, url: &str, cookie: &str) {
+    let rpc = url.strip_prefix("http://").expect("a scheme");
+    let node = json!({ "pid": 1, "listen": "127.0.0.1:1", "rpc": rpc, "web": null });
+    fs::write(directory.join(".cookie"), cookie).expect("written");
+    fs::write(directory.join("node.json"), node.to_string()).expect("written");
+}
+
+fn client_of_own_node(directory: &Path, url: &str) -> Client {
+    Client::new(url, Auth::CookieFile(directory.join(".cookie"))).with_cookie_scope(CookieScope::OwnNode)
+}
+
+#[test]
+fn the_own_node_gets_its_cookie_at_localhost() {
+    let (url, seen) = serve(|seen| result(seen, json!(7)));
+    let dir = tempfile::tempdir().expect("a directory");
+    start_node_in(dir.path(), &url, "__cookie__:a");
+
+    let client = client_of_own_node(dir.path(), &url.replace("127.0.0.1", "localhost"));
+    assert_eq!(client.block_count().expect("an answer").get(), 7);
+    assert_eq!(seen.recv().expect("a request").authorization, "Basic X19jb29raWVfXzph");
+}
+
+#[test]
+fn a_new_cookie_avoids_the_old_address() {
+    // After the first call, another server has the port.
+    let (url, seen) = serve(|seen| if seen.body["id"] == 1 { result(seen, json!(1)) } else { (401, String::new()) });
+    let dir = tempfile::tempdir().expect("a directory");
+    start_node_in(dir.path(), &url, "__cookie__:a");
+    let client = client_of_own_node(dir.path(), &url);
+    assert!(client.block_count().is_ok());
+
+    start_node_in(dir.path(), "http://127.0.0.1:1", "__cookie__:b");
+    let error = client.block_count().expect_err("refused");
+    assert!(error.to_string().ends_with("is only for the address in its node's node.json"), "{error}");
+
+    let sent: Vec<String> = seen.iter().take(3).map(|seen| seen.authorization).collect();
+    assert_eq!(sent, ["Basic X19jb29raWVfXzph", "Basic X19jb29raWVfXzph", ""]);
+}
+
+#[test]
+fn the_cookie_of_a_starting_node_goes_nowhere() {
+    let (url, _seen) = serve(|seen| result(seen, json!(7)));
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::write(dir.path().join(".cookie"), "__cookie__:a").expect("written");
+
+    let error = client_of_own_node(dir.path(), &url).block_count().expect_err("no address");
+    assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Finds the addresses of a URL, for ureq. Its own resolver starts a thread for every call, and panics if it gets none.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::mpsc::channel;
 use std::thread::Builder;
 
@@ -11,12 +12,26 @@ use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver
 use ureq::unversioned::transport::NextTimeout;
 use ureq::unversioned::transport::time::Duration;
 
+use crate::cookie_scope::address_of_node;
+use crate::node_file::NodeFile;
+
 /// Uses a thread only to limit the wait for a name server.
-#[derive(Debug)]
-pub(super) struct HostResolver;
+#[derive(Debug, Default)]
+pub(super) struct HostResolver {
+    /// The data directory of the node whose cookie the client may send.
+    pub(super) own_node: Option<PathBuf>,
+}
 
 impl Resolver for HostResolver {
     fn resolve(&self, uri: &Uri, config: &Config, timeout: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
+        // `localhost` has two addresses, and another server may have the node's port at one of them.
+        let node = self.own_node.as_deref().and_then(NodeFile::read);
+        if let Some(address) = node.and_then(|node| address_of_node(&uri.to_string(), &node)) {
+            let mut addresses = self.empty();
+            addresses.push(address);
+            return Ok(addresses);
+        }
+
         // Without a timeout, ureq starts no thread.
         let unlimited = NextTimeout { after: Duration::NotHappening, ..timeout };
         let resolve = move |uri: &Uri, config: &Config| DefaultResolver::default().resolve(uri, config, unlimited);
