@@ -94,8 +94,12 @@ pub const FORMATS: [(&str, u64); 3] = [
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     tally_process::threads::exit_when_refused();
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = arguments::try_parse(arguments.clone())
+    let mut cli: Cli = arguments::try_parse(arguments.clone())
         .unwrap_or_else(|error| arguments::exit(&name_variable(error, &arguments)));
+    if let Some(Command::Rpc(RpcArgs { node, .. }) | Command::Peers(node)) = &mut cli.command {
+        node.has_typed_data_dir = is_typed("--data-dir", &arguments);
+    }
+
     match execute(cli) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -129,11 +133,14 @@ fn name_variable(mut error: clap::Error, arguments: &[OsString]) -> clap::Error 
         return error;
     };
     let option = blamed.split(' ').next().unwrap_or_default().to_owned();
-    let is_typed = |argument: &OsString| argument.to_string_lossy().split('=').next() == Some(&option);
-    if let Some(variable) = variable_of(&Cli::command(), &option).filter(|_| !arguments.iter().any(is_typed)) {
+    if let Some(variable) = variable_of(&Cli::command(), &option).filter(|_| !is_typed(&option, arguments)) {
         error.insert(ContextKind::InvalidArg, ContextValue::String(variable));
     }
     error
+}
+
+fn is_typed(option: &str, arguments: &[OsString]) -> bool {
+    arguments.iter().any(|argument| argument.to_string_lossy().split('=').next() == Some(option))
 }
 
 fn variable_of(command: &clap::Command, option: &str) -> Option<String> {

@@ -17,6 +17,7 @@ use tally_process::table::Table;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere};
 use tally_rpc::arguments::from_command_line;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::node_file::NodeFile;
 
 use super::config::settings::LocationArgs;
@@ -45,6 +46,9 @@ pub struct NodeArgs {
     /// File with a certificate and its key, in place of the cookie (or set TALLY_RPC_CERTIFICATE); `node user` makes one
     #[arg(long, value_name = "FILE", conflicts_with_all = ["user", "password", "token_file"])]
     pub certificate: Option<PathBuf>,
+    /// Whether `--data-dir` is on the command line. `TALLY_DATA_DIR` says nothing about the server of one command.
+    #[arg(skip)]
+    pub has_typed_data_dir: bool,
 }
 
 #[derive(Debug, Args)]
@@ -171,8 +175,13 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
             .unwrap_or_else(|| Auth::of_node_in(location.data_dir(), account)),
         _ => return Err(CommandError::usage("--user and --password go together")),
     };
+    let scope = if args.has_typed_data_dir { CookieScope::ThisMachine } else { CookieScope::OwnNode };
+
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
-    let client = Client::with_timeouts(url, auth, timeouts).trusting_node_in(location.data_dir()).telling(lines::say);
+    let client = Client::with_timeouts(url, auth, timeouts)
+        .with_cookie_scope(scope)
+        .trusting_node_in(location.data_dir())
+        .telling(lines::say);
     Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()) })
 }
 
@@ -197,7 +206,8 @@ fn failure(error: &ClientError) -> CommandError {
     match error {
         ClientError::Rpc(refused) => CommandError::new(exit_code::REFUSED, refused),
         ClientError::Unauthorized { .. } => CommandError::new(exit_code::REFUSED, error).with_hint(
-            "give --user and --password, a token (`node token` makes one), or a certificate (`node user` makes one)",
+            "for a node of this machine, give its --data-dir. For any other, give --user and --password, a token \
+             (`node token` makes one), or a certificate (`node user` makes one)",
         ),
         ClientError::Unreachable { .. } => {
             let hint = "is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password";

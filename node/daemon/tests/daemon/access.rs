@@ -177,6 +177,26 @@ fn commands_take_a_token_from_a_file_or_the_environment() {
 }
 
 #[test]
+fn commands_keep_the_cookie_from_other_servers() {
+    let place = Place::new(&params());
+    let own = place.start("own", &[]);
+    let other = place.start("other", &[]);
+    let ask = |node: &TestNode, more: &[&str]| {
+        let mut command = program();
+        command.arg("peers").arg("--network").arg(&place.network).env("TALLY_DATA_DIR", &own.data_dir);
+        command.args(["--url", &format!("localhost:{}", node.file.rpc.port())]).args(more).output().unwrap()
+    };
+    assert!(printed(&ask(&own, &[])).starts_with("this node is"));
+
+    let withheld = stderr(&ask(&other, &[]));
+    assert!(withheld.contains("is only for the address in its node's node.json"), "{withheld}");
+    assert!(withheld.contains("give its --data-dir"), "{withheld}");
+
+    let sent = stderr(&ask(&other, &["--data-dir", own.data_dir.to_str().unwrap()]));
+    assert!(sent.contains("is not this node's"), "{sent}");
+}
+
+#[test]
 fn a_token_can_be_explained() {
     let place = Place::new(&params());
     place.start("node", &[]).stop();

@@ -19,7 +19,7 @@ use tally_process::signals;
 use tally_process::system::{OtherUser, close_new_files, survive_file_limit};
 use tally_process::system_manager::{self, READY, STOPPING};
 use tally_rpc::auth::COOKIE_FILE;
-use tally_rpc::node_file::NodeFile;
+use tally_rpc::node_file::{NODE_FILE, NodeFile};
 use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::server::ServerCertificate;
 use tally_web::security::AllowedHosts;
@@ -213,6 +213,9 @@ fn rpc_secret(config: &Config, files: &mut Vec<PrivateFile>) -> Result<String> {
         let _ = std::fs::remove_file(config.location.data_dir().join(COOKIE_FILE));
         return Ok(user_password.clone());
     }
+
+    // Clients would send the new cookie to the address that a killed node has left, where another server may listen.
+    let _ = std::fs::remove_file(config.location.data_dir().join(NODE_FILE));
 
     let (file, cookie) = PrivateFile::write_cookie(config.location.data_dir())?;
     files.push(file);
