@@ -20,6 +20,7 @@ use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_process::{arguments, shell};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::Auth;
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::own_node::OwnNode;
 use tally_wire::peer_address::PeerAddress;
 
@@ -509,13 +510,10 @@ fn endpoint(entry: &RpcEntry, params: &Params, notices: &Notices) -> Result<Endp
         },
         url => rpc_url(url, params.rpc_port),
     };
-    let auth = match given {
-        Some(given) => given,
-        // The credentials of this machine's own node must never go to another machine.
-        None if is_this_machine(&url) => own.map_or(Auth::None, |own| own.auth(&url)),
-        None => Auth::None,
-    };
-    Ok(Endpoint { url, auth })
+
+    let cookie_scope = if given.is_some() { CookieScope::Anywhere } else { CookieScope::OwnNode };
+    let auth = given.or_else(|| own.map(|own| own.auth(&url))).unwrap_or(Auth::None);
+    Ok(Endpoint { url, auth, cookie_scope })
 }
 
 /// The client reads an ordinary file itself, and again when the node has written a new cookie. A pipe can be read only
@@ -536,16 +534,6 @@ fn password(entry: &RpcEntry, notices: &Notices) -> Result<String, ContextError>
         return Ok(first_line(path, notices)?.trim_start_matches(BYTE_ORDER_MARK).to_owned());
     }
     env::var(RPC_PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).ok_or(ContextError::NoPassword)
-}
-
-pub(super) fn is_this_machine(url: &str) -> bool {
-    let host = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = host.split(['/', '?', '#']).next().unwrap_or_default();
-    // `http://localhost:x@evil.example` leads to evil.example.
-    !authority.contains('@')
-        && ["127.0.0.1", "localhost", "[::1]"]
-            .iter()
-            .any(|name| authority.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with(':')))
 }
 
 /// A node of this machine accepts a connection at once.

@@ -24,7 +24,7 @@ pub struct Global {
     #[arg(long, global = true, value_name = "URL")]
     pub rpc: Vec<String>,
     /// Cookie file of the node: one for all --rpc, or one for each in the same order [default: as in the wallet's
-    /// settings, else ~/.tallystick/NETWORK/.cookie]
+    /// settings, else ~/.tallystick/NETWORK/.cookie, which goes only to its own node]
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "rpc_user")]
     pub cookie: Vec<PathBuf>,
     /// User that the nodes are configured with, instead of a cookie

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use tally_primitives::params::Params;
 use tally_process::files::is_missing;
 use tally_process::testnet::{self, LocalTestnet};
+use tally_rpc::cookie_scope::is_this_machine;
 
-use super::context::{Config, RpcEntry, is_this_machine};
+use super::context::{Config, RpcEntry};
 use super::{Notices, ProgramError};
 use crate::files::network;
 use crate::files::replace::folder_of;

@@ -22,6 +22,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_process::testnet::LocalTestnet;
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
 
@@ -313,6 +314,13 @@ pub struct Endpoint {
     /// `http://host:port`.
     pub url: String,
     pub auth: Auth,
+    pub cookie_scope: CookieScope,
+}
+
+impl Endpoint {
+    pub fn client(&self, timeouts: Timeouts) -> Client {
+        Client::with_timeouts(&self.url, self.auth.clone(), timeouts).with_cookie_scope(self.cookie_scope)
+    }
 }
 
 #[derive(Debug)]
@@ -363,7 +371,7 @@ impl RpcNodes {
     /// for the first time. It accepts only a plain function, so that message cannot go to `events`.
     pub fn new(endpoints: Vec<Endpoint>, params: &Params, events: EventSink, on_new_certificate: fn(&str)) -> RpcNodes {
         let node = |endpoint: Endpoint| {
-            let client = Client::new(endpoint.url.clone(), endpoint.auth.clone()).telling(on_new_certificate);
+            let client = endpoint.client(Timeouts::default()).telling(on_new_certificate);
             Node { endpoint, client, is_checked: false, is_running: false }
         };
         RpcNodes {
@@ -500,7 +508,11 @@ impl RpcNodes {
     fn stopped_testnet(&self) -> Option<&Path> {
         let mut found = None;
         for node in &self.nodes {
-            let Auth::CookieFile(cookie) = &node.endpoint.auth else { return None };
+            // A wallet's settings name the cookies of a testnet.
+            let Endpoint { auth: Auth::CookieFile(cookie), cookie_scope: CookieScope::Anywhere, .. } = &node.endpoint
+            else {
+                return None;
+            };
             let directory = cookie.parent()?.parent()?;
             // A crash leaves the cookie behind.
             let may_run = cookie.exists() && LocalTestnet::at(directory).is_none_or(|testnet| testnet.nodes().is_ok());
@@ -524,7 +536,7 @@ impl RpcNodes {
         let disagreements = thread::scope(|scope| {
             let ask = |other: Endpoint| {
                 threads::beside(scope, move || {
-                    let client = Client::with_timeouts(other.url, other.auth, PATIENCE);
+                    let client = other.client(PATIENCE);
                     find_disagreement(&client, height, tip).map(|found| (client.url().to_owned(), found))
                 })
             };

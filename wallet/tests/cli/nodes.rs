@@ -91,6 +91,34 @@ fn a_wrong_cookie_is_named() {
 }
 
 #[test]
+fn the_own_cookie_goes_to_no_other_node() {
+    let home = Home::new();
+    let own = MockNode::start("own cookie");
+    let other = MockNode::start("own cookie");
+    home.create("w", &own);
+    fs::write(home.path("w.toml"), "network = 'network.toml'").unwrap();
+
+    let directory = home.path(".tallystick").join(own.params().name);
+    let rpc = own.url().replace("http://", "");
+    fs::create_dir_all(&directory).unwrap();
+    fs::write(directory.join(".cookie"), own.cookie()).unwrap();
+    fs::write(directory.join("node.json"), format!(r#"{{"pid":1,"listen":"{rpc}","rpc":"{rpc}"}}"#)).unwrap();
+
+    // Both nodes would accept this cookie.
+    let other_url = other.url();
+    let balance = ["--wallet", "w", "balance", "--json", "--rpc", &other_url];
+    let refused = home.run(&["--wallet", "w", "balance", "--rpc", &other_url]);
+    refused.fails_with(4, "is only for the address in its node's node.json");
+    assert!(refused.stderr.contains("--cookie FILE"), "{refused:?}");
+
+    let by_name = own.url().replace("127.0.0.1", "localhost");
+    assert_eq!(home.run(&[&balance[..], &["--rpc", &by_name]].concat()).json()["confirmed"], 0);
+    assert!(other.ledger().calls.is_empty());
+
+    assert_eq!(home.run(&[&balance[..], &["--cookie", "cookie"]].concat()).json()["confirmed"], 0);
+}
+
+#[test]
 fn the_reason_against_a_token_is_shown() {
     let (home, node) = (Home::new(), MockNode::start("token"));
     home.create("w", &node);

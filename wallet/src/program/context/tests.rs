@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use tally_primitives::params::Params;
 use tally_testing::isolated;
 
-use super::{Config, ConfigError, Context, ContextError, RpcEntry, endpoint, is_this_machine, typed_nodes};
+use super::{Config, ConfigError, Context, ContextError, RpcEntry, endpoint, typed_nodes};
 use crate::program::Notices;
 use crate::program::args::Arguments;
 
@@ -153,16 +153,6 @@ fn cookies_belong_to_nodes_in_order() {
     );
     let error = typed(&["--rpc", "http://a", "--cookie", "/c", "--cookie", "/d"]).unwrap_err();
     assert!(matches!(error, ContextError::CookieCount { cookies: 2, nodes: 1 }));
-}
-
-#[test]
-fn a_cookie_stays_on_this_machine() {
-    for url in ["http://127.0.0.1:1", "http://localhost", "http://[::1]:9/", "127.0.0.1:5"] {
-        assert!(is_this_machine(url), "{url}");
-    }
-    for url in ["http://127.0.0.1.evil.example", "http://localhost:x@evil.example", "http://10.0.0.1:1", "evil:1"] {
-        assert!(!is_this_machine(url), "{url}");
-    }
 }
 
 #[test]

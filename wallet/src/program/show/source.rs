@@ -8,7 +8,8 @@ use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_process::lines;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
-use tally_rpc::client::{Auth, Client};
+use tally_rpc::client::{Auth, Client, Timeouts};
+use tally_rpc::cookie_scope::CookieScope;
 
 use super::{Result, ShowError};
 use crate::files::network;
@@ -151,11 +152,11 @@ impl Source {
         };
         let endpoint = typed_endpoint(&options, params).map_err(ProgramError::from)?;
 
-        let node = Client::new(endpoint.url, endpoint.auth).telling(lines::say);
+        let node = endpoint.client(Timeouts::default()).telling(lines::say);
         Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })
     }
 }
 
 fn client(node: &LocalNode) -> Client {
-    Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).trusting_node_in(&node.dir)
+    Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).with_cookie_scope(CookieScope::OwnNode)
 }
