@@ -166,6 +166,26 @@ fn a_waiting_miner_finds_a_later_node() {
 }
 
 #[test]
+fn the_usual_port_gets_no_cookie() {
+    let root = directory_below_no_testnet();
+    let shell = Shell::at(root.path());
+    let created = shell.check("wallet create --network devnet --no-passphrase", 0, "");
+    let address = created.split_whitespace().find(|word| word.starts_with("dtally1")).expect("the first address");
+
+    // The user's node is starting, so it has not written its address yet.
+    let closed = ClosedPort::hold();
+    let params = Params { name: "early".to_owned(), rpc_port: closed.address.port(), ..Params::devnet() };
+    fs::write(root.path().join("early.toml"), params.to_toml()).expect("written");
+    fs::create_dir_all(root.path().join(".tallystick/early")).expect("made");
+    fs::write(root.path().join(".tallystick/early/.cookie"), "__cookie__:00").expect("written");
+
+    let mine = format!("miner run --address {address}");
+    for command in [mine.as_str(), "node rpc getblockcount", "show"] {
+        shell.check(&format!("{command} --network early.toml"), 5, "there is no node.json");
+    }
+}
+
+#[test]
 fn first_guesses_read_but_never_pay() {
     let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());

@@ -22,6 +22,7 @@ use tally_process::lines;
 use tally_process::server::parse_rpc_url;
 use tally_rpc::address::AddressValidity;
 use tally_rpc::client::{Auth, Client, ClientError};
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
 use tally_rpc::own_node::OwnNode;
@@ -395,11 +396,16 @@ pub struct Nodes {
 
 impl Nodes {
     /// The nodes at these URLs, the preferred one first. `auth` has no entry, one for all nodes, or one for each.
-    pub fn new(urls: &[String], usual_port: Option<u16>, auth: &[Auth]) -> Result<Nodes, MinerError> {
+    pub fn new(
+        urls: &[String],
+        usual_port: Option<u16>,
+        auth: &[Auth],
+        cookie_scope: CookieScope,
+    ) -> Result<Nodes, MinerError> {
         let mut clients = Vec::with_capacity(urls.len());
         for (index, url) in urls.iter().enumerate() {
             let client = Client::new(complete_url(url, usual_port)?, auth_of(auth, index, urls.len())?);
-            clients.push(Mutex::new(Arc::new(client.telling(lines::say))));
+            clients.push(Mutex::new(Arc::new(client.with_cookie_scope(cookie_scope).telling(lines::say))));
         }
         Ok(Nodes { clients, current: AtomicUsize::new(0), finder: None })
     }
@@ -411,7 +417,8 @@ impl Nodes {
 
     fn find_again(&self) {
         if let Some((url, auth)) = self.finder.as_ref().map(NodeFinder::find) {
-            *lock(&self.clients[0]) = Arc::new(Client::new(url, auth).telling(lines::say));
+            let client = Client::new(url, auth).with_cookie_scope(CookieScope::OwnNode);
+            *lock(&self.clients[0]) = Arc::new(client.telling(lines::say));
         }
     }
 

@@ -10,6 +10,7 @@ use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::client::Auth;
+use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::mining::{BlockTemplate, TemplateTransaction};
 
 use super::{BlockJob, FIRST_PAUSE, Nodes, TemplateError, take_pause};
@@ -21,7 +22,7 @@ fn urls_of(nodes: &Nodes) -> Vec<String> {
 
 fn nodes(urls: &[&str], cookies: usize) -> Result<Nodes, MinerError> {
     let urls: Vec<String> = urls.iter().map(ToString::to_string).collect();
-    Nodes::new(&urls, None, &vec![Auth::CookieFile(PathBuf::from("cookie")); cookies])
+    Nodes::new(&urls, None, &vec![Auth::CookieFile(PathBuf::from("cookie")); cookies], CookieScope::Anywhere)
 }
 
 #[test]
@@ -44,7 +45,7 @@ fn urls_may_be_short_and_of_any_host() {
 #[test]
 fn a_bare_host_or_port_is_enough() {
     let urls = ["9741", "node.example", "http://[::1]/"].map(str::to_owned);
-    let nodes = Nodes::new(&urls, Some(29741), &[]).unwrap();
+    let nodes = Nodes::new(&urls, Some(29741), &[], CookieScope::OwnNode).unwrap();
     let found = urls_of(&nodes);
     assert_eq!(found, ["http://127.0.0.1:9741", "http://node.example:29741", "http://[::1]:29741"]);
 }
@@ -52,7 +53,7 @@ fn a_bare_host_or_port_is_enough() {
 #[test]
 fn a_url_of_a_proxy_stays_whole() {
     let urls = ["https://node.example/", "https://node.example/rpc/", "http://node.example/rpc/"].map(str::to_owned);
-    let nodes = Nodes::new(&urls, Some(29741), &[]).unwrap();
+    let nodes = Nodes::new(&urls, Some(29741), &[], CookieScope::OwnNode).unwrap();
     assert_eq!(urls_of(&nodes), urls);
 }
 

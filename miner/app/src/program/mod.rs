@@ -20,6 +20,7 @@ use tally_primitives::params::Params;
 use tally_process::terminal::{Size, is_capable};
 use tally_process::{arguments, lines, signals, testnet, wrap};
 use tally_rpc::client::Auth;
+use tally_rpc::cookie_scope::CookieScope;
 
 use crate::error::MinerError;
 use crate::getblocktemplate::{NodeFinder, Nodes, RpcSource, check_address};
@@ -125,9 +126,9 @@ fn run(mut args: RunArgs) -> Result<(), MinerError> {
 fn for_nodes(args: &RunArgs, auth: &[Auth], own_node: Option<NodeFinder>) -> Result<(), MinerError> {
     // clap requires it with --rpc and --network.
     let text = args.address.as_deref().unwrap_or_default();
-    let address: Address = text.parse().map_err(|error| not_an_address(text, error, &args.rpc, auth))?;
+    let address: Address = text.parse().map_err(|error| not_an_address(text, error, args, auth))?;
     let engine = engine_config(args)?;
-    let nodes = Nodes::new(&args.rpc, usual_port(&address), auth)?.with_finder(own_node);
+    let nodes = Nodes::new(&args.rpc, usual_port(&address), auth, cookie_scope(args))?.with_finder(own_node);
     let mut source = RpcSource::new(nodes, address.clone(), args.wait)?;
     run_session(args, engine, Payee::Address(address.to_string()), &mut source)
 }
@@ -142,8 +143,8 @@ fn usual_port(address: &Address) -> Option<u16> {
 }
 
 /// The error about a text that is not an address. It may say how addresses begin. That depends on the network, which only the node knows.
-fn not_an_address(text: &str, error: AddressError, urls: &[String], auth: &[Auth]) -> MinerError {
-    let nodes = Nodes::new(urls, Some(Params::mainnet().rpc_port), auth);
+fn not_an_address(text: &str, error: AddressError, args: &RunArgs, auth: &[Auth]) -> MinerError {
+    let nodes = Nodes::new(&args.rpc, Some(Params::mainnet().rpc_port), auth, cookie_scope(args));
     let answer = nodes.and_then(|nodes| check_address(&nodes.current().1, text, PREFIX_PATIENCE));
     if let Err(refused @ MinerError::AddressRefused { .. }) = answer {
         return refused;
@@ -203,6 +204,10 @@ fn given_auth(args: &RunArgs) -> Vec<Auth> {
         _ if !args.cookie.is_empty() => args.cookie.iter().cloned().map(Auth::CookieFile).collect(),
         _ => Auth::given(args.token_file.clone(), args.certificate.clone()).into_iter().collect(),
     }
+}
+
+fn cookie_scope(args: &RunArgs) -> CookieScope {
+    if args.cookie.is_empty() { CookieScope::OwnNode } else { CookieScope::Anywhere }
 }
 
 fn report(json: bool) -> Report {
