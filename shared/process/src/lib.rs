@@ -28,6 +28,7 @@
 //! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
+//! | [`secret_output`] | closes an output file to other users before it gets a secret |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | `spelling` | which known word a mistyped one means |
 //! | [`node_settings`] | the keys of a node's configuration file, and its mistakes |
@@ -57,6 +58,7 @@ pub mod lookup;
 pub mod node_settings;
 #[cfg(feature = "proxy")]
 pub mod proxy;
+pub mod secret_output;
 #[cfg(feature = "secrets")]
 #[doc(hidden)]
 pub mod secrets;

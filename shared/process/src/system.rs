@@ -28,7 +28,10 @@ pub use this::{
     path_for_others, process_cpu_seconds, processor_seconds, raise_open_files, replace_file, resume, rights_of_others,
     signal, steady_clock, sync_directory,
 };
-pub(crate) use this::{FileId, as_owner_of_home, enable_escapes, file_id, has_utf8, inherit_owner, when_free};
+pub(crate) use this::{
+    FileId, as_owner_of_home, close_public_file, empty_file_behind, enable_escapes, file_id, has_utf8, inherit_owner,
+    when_free,
+};
 #[cfg(feature = "signals")]
 pub use this::{StopSignals, survive_file_limit};
 

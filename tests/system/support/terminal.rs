@@ -253,7 +253,7 @@ impl Terminal {
         };
 
         // With the trap, a shell that is asked to end waits for its command.
-        command.args(["-c", &format!("trap exit TERM; set -a; . \"$VARIABLES\"; cd \"$PWD\"\n{script}")]);
+        command.args(["-c", &format!("trap exit TERM; umask 022; set -a; . \"$VARIABLES\"; cd \"$PWD\"\n{script}")]);
         let inherited = env::var_os("PATH").unwrap_or_default();
         let path = env::join_paths(iter::once(self.files.path().join("bin")).chain(env::split_paths(&inherited)));
         command.current_dir(self.path_of("")).env("PATH", path.expect("no path has a colon"));

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
 use tally_primitives::text;
+use tally_process::secret_output::SecretOutput;
 use tally_process::secrets::TypedSecret;
 use tally_process::{files, lines};
 use tally_rpc::methods::METHODS;
@@ -55,6 +56,9 @@ pub fn make_user(args: &UserArgs) -> Result<()> {
     if let Some(path) = &args.certificate {
         return make_user_with_certificate(args, path);
     }
+    let hash_output = SecretOutput::stdout();
+    let password_output = SecretOutput::stderr();
+
     let made = match args.ask {
         true => None,
         false => Some(URL_SAFE_NO_PAD.encode(random_bytes::<PASSWORD_BYTES>()?)),
@@ -62,7 +66,11 @@ pub fn make_user(args: &UserArgs) -> Result<()> {
     let password = made.clone().map_or_else(ask_password, Ok)?;
     let account = Account::new(&args.name, &password, random_bytes()?, args.methods.clone());
     let account = account.map_err(CommandError::usage)?;
+
+    // With the hash, others could try out passwords without the node's delay.
+    hash_output.close_to_others();
     if let Some(password) = made {
+        password_output.close_to_others();
         lines::say(&format!("the password of {} is {password}", args.name));
         lines::say("it is shown only here; the line below has only its hash");
     }
@@ -146,6 +154,7 @@ pub struct TokenArgs {
 }
 
 pub fn token(args: &TokenArgs) -> Result<()> {
+    let output = SecretOutput::stdout();
     let location = Location::resolve(&args.location)?;
     let key = location.data_dir().join(TOKEN_KEY_FILE);
     if let Some(file) = &args.explain {
@@ -158,7 +167,7 @@ pub fn token(args: &TokenArgs) -> Result<()> {
     }
 
     // A key that exists keeps its owner.
-    let _owner = if key.exists() { None } else { act_as_owner(directory) };
+    let owner = if key.exists() { None } else { act_as_owner(directory) };
     if args.revoke_all {
         open_key(&key, |_| false)?;
         lines::say("all tokens of this node have ended");
@@ -170,8 +179,13 @@ pub fn token(args: &TokenArgs) -> Result<()> {
         end: clock::unix_seconds().saturating_add(args.valid_for),
     };
     let token = open_key(&key, |text| TokenKey::from_file(text).is_some())?.sign(&claims);
+    let token = token.map_err(CommandError::failure)?;
+    // The directory's owner may not change the mode of root's output file.
+    drop(owner);
+
+    output.close_to_others();
     lines::say(&describe(&claims));
-    print(format!("{}\n", token.map_err(CommandError::failure)?).as_bytes())
+    print(format!("{token}\n").as_bytes())
 }
 
 /// The key of this node, or a new one if `is_valid` refuses its text.

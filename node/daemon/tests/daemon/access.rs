@@ -1,6 +1,8 @@
 //! Users with limits, and tokens: who may call what, and what others are told.
 
+use std::fs::{File, Permissions};
 use std::io::{BufRead, BufReader, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::process::{Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -212,6 +214,41 @@ fn a_token_can_be_explained() {
     let refused = place.offline("token", "elsewhere", &[]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(stderr(&refused).contains("start the node once"), "{refused:?}");
+}
+
+/// An empty file as a shell makes it with the usual umask.
+fn public_file() -> File {
+    let file = tempfile::tempfile().unwrap();
+    file.set_permissions(Permissions::from_mode(0o644)).unwrap();
+    file
+}
+
+fn mode_of(file: &File) -> u32 {
+    file.metadata().unwrap().permissions().mode() & 0o777
+}
+
+#[test]
+fn a_token_closes_its_output_file() {
+    let place = Place::new(&params());
+    place.start("node", &[]).stop();
+    let file = public_file();
+
+    let mut command = program();
+    let made = command.arg("token").args(place.location("node")).stdout(file.try_clone().unwrap()).output().unwrap();
+    assert!(stderr(&made).contains("only its owner can read it"), "{made:?}");
+    assert_eq!(mode_of(&file), 0o600);
+}
+
+#[test]
+fn a_password_and_its_hash_close_their_files() {
+    let hash = public_file();
+    let password = public_file();
+
+    let mut command = program();
+    command.args(["user", "alice"]).stdout(hash.try_clone().unwrap()).stderr(password.try_clone().unwrap());
+    assert!(command.status().unwrap().success());
+    assert_eq!(mode_of(&hash), 0o600);
+    assert_eq!(mode_of(&password), 0o600);
 }
 
 #[test]

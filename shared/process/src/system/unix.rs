@@ -62,6 +62,9 @@ const MAX_STEPS: usize = 1_000;
 /// The bits of a file's mode for the group and for all others.
 const OTHERS: u32 = 0o077;
 
+/// The bit of a file's mode that lets everybody read it.
+const EVERYBODY_READS: u32 = 0o004;
+
 /// This clock also runs while the machine sleeps. Otherwise events from before the sleep would get a wrong date.
 #[cfg(target_os = "linux")]
 const STEADY: ClockId = ClockId::Boottime;
@@ -82,6 +85,28 @@ pub fn close_to_others(path: &Path) -> io::Result<()> {
         return Ok(());
     }
     fs::set_permissions(path, Permissions::from_mode(found.mode() & 0o7777 & !OTHERS))
+}
+
+/// The file that an output leads to, if that is an empty regular file.
+pub(crate) fn empty_file_behind(output: &impl AsFd) -> Option<File> {
+    let file = File::from(output.as_fd().try_clone_to_owned().ok()?);
+    let found = file.metadata().ok()?;
+    (found.is_file() && found.len() == 0).then_some(file)
+}
+
+/// Removes the rights of all other users on a file that everybody can read. Returns false for any other file.
+pub(crate) fn close_public_file(file: &File) -> io::Result<bool> {
+    let mode = file.metadata()?.mode();
+    if mode & EVERYBODY_READS == 0 {
+        return Ok(false);
+    }
+    file.set_permissions(Permissions::from_mode(mode & 0o7777 & !OTHERS))?;
+
+    // Some drives, such as USB sticks, report success and change nothing.
+    if file.metadata()?.mode() & EVERYBODY_READS != 0 {
+        return Err(io::Error::new(ErrorKind::Unsupported, "its drive does not store modes"));
+    }
+    Ok(true)
 }
 
 /// Removes the rights of all others on a file, or on a directory and everything in it, also after an error.
@@ -113,7 +138,7 @@ fn closing_command(file: &str, mode: u32, reads_as_owner: bool, group: u32) -> O
     match reads_as_owner {
         true => (mode & 0o044 != 0).then(|| format!("chmod go= {file}")),
         // Such as a service whose settings belong to root: it reads them by its group.
-        false => (mode & 0o004 != 0).then(|| format!("chgrp {group} {file} && chmod g=r,o= {file}")),
+        false => (mode & EVERYBODY_READS != 0).then(|| format!("chgrp {group} {file} && chmod g=r,o= {file}")),
     }
 }
 

@@ -177,6 +177,16 @@ pub fn close_to_others(path: &Path) -> io::Result<()> {
     if status.success() { Ok(()) } else { Err(io::Error::other("icacls cannot change its rights")) }
 }
 
+/// `None`: changing a file's rights needs its path, and the standard library cannot find that of an output.
+pub(crate) fn empty_file_behind<O>(_: &O) -> Option<File> {
+    None
+}
+
+/// Changes nothing: the rights of an open file are not known.
+pub(crate) fn close_public_file(_: &File) -> io::Result<bool> {
+    Ok(false)
+}
+
 /// As [`close_to_others`], which includes everything in a directory.
 pub fn close_tree_to_others(path: &Path) -> io::Result<()> {
     close_to_others(path)

@@ -6,6 +6,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::State;
 use tally_net::terminal::print_done;
 use tally_process::lines::say;
+use tally_process::secret_output::SecretOutput;
 use tally_room::{access, visitors};
 
 use super::{CommonArgs, nodes, parse_node};
@@ -32,11 +33,17 @@ pub struct OpenArgs {
 }
 
 pub fn run(args: &OpenArgs) -> Result<(), Error> {
+    let output = SecretOutput::stdout();
     let layout = args.common.dir.open()?;
     let url = match args.what.is_some() || args.node.is_some() {
         true => explorer_url(&layout, args)?,
         false => access::of_running(&layout)?.page(),
     };
+
+    // The fragment is a token.
+    if url.contains('#') {
+        output.close_to_others();
+    }
 
     // Without a browser, as over SSH, the URL is still what the user needs.
     if let Err(error) = access::open_in_browser(&layout, &url) {

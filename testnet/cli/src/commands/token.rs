@@ -5,6 +5,7 @@ use serde::Serialize;
 use tally_net::files::Error;
 use tally_net::network::Settings;
 use tally_net::terminal::print_done;
+use tally_process::secret_output::SecretOutput;
 use tally_room::visitors;
 use tally_rpc::token::parse_time;
 
@@ -41,6 +42,7 @@ struct Invitation {
 }
 
 pub fn run(args: &TokenArgs) -> Result<(), Error> {
+    let output = SecretOutput::stdout();
     let layout = args.common.dir.open()?;
     if args.revoke_all {
         let settings = Settings::of_existing(&layout)?;
@@ -51,5 +53,7 @@ pub fn run(args: &TokenArgs) -> Result<(), Error> {
     }
     let (address, claims) = visitors::invite(&layout, &args.user, args.valid_for)?;
     let text = format!("{address}\n{:?} may look until {}", args.user, claims.end_text());
+
+    output.close_to_others();
     print_done(args.common.json, &Invitation { address: Some(address), end: Some(claims.end) }, || text)
 }

@@ -1,4 +1,32 @@
-use super::{Errno, closing_command, is_unsupported};
+use std::fs::{File, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+
+use super::{Errno, close_public_file, closing_command, empty_file_behind, is_unsupported};
+
+#[test]
+fn only_an_empty_regular_file_counts_as_empty() {
+    let mut file = tempfile::tempfile().unwrap();
+    assert!(empty_file_behind(&file).is_some());
+
+    file.write_all(b"a log\n").unwrap();
+    assert!(empty_file_behind(&file).is_none());
+
+    let (_reader, writer) = io::pipe().unwrap();
+    assert!(empty_file_behind(&writer).is_none());
+    assert!(empty_file_behind(&File::open("/dev/null").unwrap()).is_none());
+}
+
+#[test]
+fn only_a_public_file_is_closed() {
+    for (before, after) in [(0o644, 0o600), (0o666, 0o600), (0o604, 0o600), (0o640, 0o640), (0o600, 0o600)] {
+        let file = tempfile::tempfile().unwrap();
+        file.set_permissions(Permissions::from_mode(before)).unwrap();
+
+        assert_eq!(close_public_file(&file).unwrap(), before != after, "{before:o}");
+        assert_eq!(file.metadata().unwrap().mode() & 0o777, after, "{before:o}");
+    }
+}
 
 #[test]
 fn a_closed_file_stays_readable_for_its_reader() {
