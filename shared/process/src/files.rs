@@ -191,6 +191,9 @@ pub fn shared_secret(path: &Path, new: &str, is_valid: impl Fn(&str) -> bool) ->
     {
         return Ok(text);
     }
+
+    // The file may be somebody's copy, or have the rights of its directory on Windows. Some drives know no rights.
+    let _ = close_to_others(path);
     file.set_len(0)?;
     file.rewind()?;
     file.write_all(new.as_bytes())?;

@@ -24,6 +24,20 @@ fn lock(path: &Path) -> Result<FileLock, LockError> {
 }
 
 #[test]
+#[cfg(unix)]
+fn a_new_shared_secret_closes_its_file() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("token.key");
+    fs::write(&path, "old").unwrap();
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o644)).unwrap();
+
+    assert_eq!(super::shared_secret(&path, "new", |_| false).unwrap(), "new");
+    assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+}
+
+#[test]
 fn an_unfinished_file_changes_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("w");
