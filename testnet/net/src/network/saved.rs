@@ -244,7 +244,7 @@ pub fn save(
         let name = next.strip_prefix(layout.dir()).unwrap_or(&next);
         match File::open(&next) {
             Ok(mut file) if belongs(name) || contracts.contains(&next) => {
-                archive.append_file(name, &mut file).map_err(cannot_write())?
+                append_file(&mut archive, name, &mut file).map_err(cannot_write())?
             }
             Ok(_) => {}
             // A node that has never been stopped has no mempool file yet, for example.
@@ -254,6 +254,21 @@ pub fn save(
     }
     let new = archive.into_inner().and_then(GzEncoder::finish).map_err(cannot_write())?;
     new.finish().map_err(cannot_write())
+}
+
+/// Adds a file to the archive. `tar -x` gives it the mode of its entry, so a file that may have a secret gets a private one.
+fn append_file(archive: &mut Builder<impl Write>, name: &Path, file: &mut File) -> io::Result<()> {
+    // The chain is public. Only this call leaves out the holes of an index, and it chooses the mode itself.
+    if name.parent().and_then(|dir| dir.iter().next()?.to_str()).is_some_and(is_node) {
+        return archive.append_file(name, file);
+    }
+
+    let metadata = file.metadata()?;
+    let mut header = Header::new_gnu();
+    header.set_metadata_in_mode(&metadata, HeaderMode::Deterministic);
+    header.set_mode(0o600);
+    // A wallet's command may append to the file in the meantime.
+    archive.append_data(&mut header, name, file.take(metadata.len()))
 }
 
 /// Whether a saved network may contain a file of this name. The path is relative to the network's directory.

@@ -6,9 +6,12 @@ use std::path::Path;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use tally_process::shell;
-use tar::{Builder, EntryType, Header};
+use tar::{Archive, Builder, EntryType, Header};
 
-use super::{Conditions, FORMAT, HEAD, belongs, date, may_be_contract, refuse_to_replace, refuse_unless_empty, unpack};
+use super::{
+    Conditions, FORMAT, HEAD, append_file, belongs, date, may_be_contract, refuse_to_replace, refuse_unless_empty,
+    unpack,
+};
 use crate::files::{Error, Layout};
 
 fn head(format: u32) -> String {
@@ -62,6 +65,24 @@ fn only_files_of_a_network_belong_into_it() {
     ];
     for name in others {
         assert!(!belongs(Path::new(name)), "{name}");
+    }
+}
+
+#[test]
+fn entries_with_secrets_are_private() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("file");
+    fs::write(&path, "content").expect("written");
+
+    for name in ["alice.wallet", "class.json", "swap.json", "node-1", "channels/1/payer"] {
+        let mut builder = Builder::new(Vec::new());
+        append_file(&mut builder, Path::new(name), &mut File::open(&path).expect("opened")).expect("appended");
+        let bytes = builder.into_inner().expect("finished");
+
+        let mut archive = Archive::new(bytes.as_slice());
+        let entry = archive.entries().expect("readable").next().expect("an entry").expect("readable");
+        assert_eq!(entry.header().mode().expect("a mode"), 0o600, "{name}");
+        assert_eq!(io::read_to_string(entry).expect("readable"), "content", "{name}");
     }
 }
 
