@@ -236,6 +236,10 @@ impl PartialTransaction {
         }
     }
 
+    pub fn has_preimages(&self) -> bool {
+        !self.preimages.is_empty()
+    }
+
     /// Adds a secret. Returns whether a policy asks for it.
     pub fn reveal(&mut self, preimage: Preimage) -> bool {
         let hash = preimage.hash();

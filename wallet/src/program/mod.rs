@@ -56,6 +56,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::names::Name;
 use tally_primitives::payment_request::UriError;
 use tally_primitives::printable::one_line;
+use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;
 use tally_process::testnet::LocalTestnet;
 use tally_process::{arguments, lines, shell};
@@ -93,6 +94,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     tally_process::threads::exit_when_refused();
     // Before the first secret is read: no core dump may contain one.
     forbid_core_dumps();
+    let output = SecretOutput::stdout();
 
     let mut words: Vec<OsString> = arguments.into_iter().collect();
     let parsed = arguments::try_parse::<Arguments>(words.clone()).or_else(|error| {
@@ -114,6 +116,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let fail = |error: &ProgramError| fail(error, if error.is_about_order() { &advised } else { &typed }, &words);
     match args::run_command(&context, arguments.command) {
         Ok(mut printed) => {
+            if printed.has_secret {
+                output.close_to_others();
+            }
+
             let command = with_typed_options(&advised, &words);
             let written = commands::write_result(&mut io::stdout().lock(), &printed.for_stdout(&command));
             // A caller that has died does not learn the exit code either.

@@ -32,6 +32,7 @@ pub struct SavedPhrase {
 
 impl SavedPhrase {
     pub fn find(text: &str) -> Result<SavedPhrase> {
+        let text = without_notices(text);
         if let Ok(saved) = serde_json::from_str(text) {
             return Ok(saved);
         }
@@ -57,6 +58,13 @@ impl SavedPhrase {
         let extension = extension.lines().next().map(|line| Zeroizing::new(line.to_owned()));
         Ok(SavedPhrase { words, extension, needs_extension: text.contains(NEEDS_EXTENSION) })
     }
+}
+
+/// With `2>&1`, a saved output begins with the program's notes and warnings.
+fn without_notices(text: &str) -> &str {
+    let is_notice = |line: &&str| line.starts_with("note: ") || line.starts_with("warning: ");
+    let length: usize = text.split_inclusive('\n').take_while(is_notice).map(str::len).sum();
+    &text[length..]
 }
 
 /// The JSON of a dry run or of `partial finalise`. That of `sweep` and `coins merge` has a list.

@@ -1,6 +1,7 @@
-//! Passphrases and recovery phrases that are typed on a terminal.
+//! Passphrases and recovery phrases that are typed on a terminal, or printed into a file.
 
-use std::fs;
+use std::fs::{self, File, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 
 use rustix::termios::LocalModes;
@@ -8,7 +9,7 @@ use tally_testing::unix::{Signal, send_signal};
 use tally_testing::{isolated, skip};
 
 use super::node::MockNode;
-use super::run::Home;
+use super::run::{Home, finish};
 use crate::contracts::terminal::Terminal;
 
 const PHRASE: &str = "legal winner thank year wave sausage worth useful legal winner thank yellow";
@@ -19,6 +20,56 @@ const DAMAGED: &str = "K\u{fffd}-Caf\u{fffd}";
 
 fn start(home: &Home, line: &str) -> Terminal {
     Terminal::start(&home.command(&Vec::from_iter(line.split(' '))))
+}
+
+/// Makes the file `output` as a shell does with the usual umask.
+fn public_output(home: &Home, content: &str) -> File {
+    fs::write(home.path("output"), content).unwrap();
+    fs::set_permissions(home.path("output"), Permissions::from_mode(0o644)).unwrap();
+    File::options().append(true).open(home.path("output")).unwrap()
+}
+
+fn mode_of_output(home: &Home) -> u32 {
+    fs::metadata(home.path("output")).unwrap().permissions().mode() & 0o777
+}
+
+#[test]
+fn a_phrase_closes_an_empty_output_file() {
+    let home = Home::new();
+    let cases = [
+        ("create --no-passphrase", "", 0o600),
+        ("-w other create --no-passphrase --json", "", 0o600),
+        ("words --yes", "", 0o600),
+        ("words --yes --json", "", 0o600),
+        ("words --yes", "a shared log\n", 0o644),
+        ("xpub", "", 0o644),
+        // It fails, because the wallet exists.
+        ("create --no-passphrase", "", 0o644),
+    ];
+
+    for (line, content, mode) in cases {
+        let mut command = home.command(&Vec::from_iter(line.split(' ')));
+        let outcome = finish(command.stdout(public_output(&home, content)), "");
+
+        assert_eq!(mode_of_output(&home), mode, "{line}: {outcome:?}");
+        assert_eq!(outcome.stderr.contains("only its owner can read it"), mode == 0o600, "{line}: {outcome:?}");
+    }
+}
+
+#[test]
+fn a_phrase_saved_with_its_note_restores() {
+    let home = Home::new();
+    let node = MockNode::start("noted");
+    let address = home.create("old", &node);
+
+    let output = public_output(&home, "");
+    let mut command = home.command(&["-w", "old", "words", "--yes"]);
+    finish(command.stdout(output.try_clone().unwrap()).stderr(output), "");
+    assert_eq!(mode_of_output(&home), 0o600);
+
+    let saved = fs::read_to_string(home.path("output")).unwrap();
+    assert!(saved.starts_with("note: "), "{saved}");
+    assert_eq!(home.restore("new", &node, &saved).json()["address"], address);
 }
 
 #[test]

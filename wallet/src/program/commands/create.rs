@@ -127,7 +127,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
 
     let needs_extension = !backup.extension.is_empty();
     let made = Made { file, network, words: Some(words), needs_extension, address, synced: None, rests: Vec::new() };
-    Ok(Printed::new(context, &made, text).on_terminal(terminal_text))
+    Ok(Printed { has_secret: true, ..Printed::new(context, &made, text).on_terminal(terminal_text) })
 }
 
 fn watched(text: &str, params: &Params) -> Result<KeySource> {
@@ -237,7 +237,7 @@ pub(crate) fn show_words(context: &Context, options: &WordsArgs) -> Result<Print
 
     // A line break for the terminal would change the passphrase.
     let is_data = context.json || extension.is_some();
-    Ok(Printed { is_data, ..Printed::new(context, &ShownWords { words, extension }, text) })
+    Ok(Printed { is_data, has_secret: true, ..Printed::new(context, &ShownWords { words, extension }, text) })
 }
 
 #[derive(Serialize)]

@@ -74,6 +74,8 @@ pub struct Printed {
     reported: Option<Box<Reported>>,
     /// Whether the caller has got the payment before the wait. Then it need not read the result.
     pub(super) has_early_report: bool,
+    /// Whether the text has a recovery phrase or a preimage.
+    pub(super) has_secret: bool,
 }
 
 /// The orders whose doubts end once the result is printed.
@@ -105,6 +107,7 @@ impl Printed {
             doubt: None,
             reported: None,
             has_early_report: false,
+            has_secret: false,
         }
     }
 

@@ -167,7 +167,7 @@ pub(crate) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
             return Ok(Printed { done: sent_in([txid]), ..printed });
         }
     };
-    Ok(Printed::new(context, &written, written.text()))
+    Ok(Printed { has_secret: written.has_secret, ..Printed::new(context, &written, written.text()) })
 }
 
 /// A partially signed transaction as people see it, and where its text is.
@@ -183,6 +183,9 @@ struct Written {
     /// Whether the owner has just seen all of it.
     #[serde(skip)]
     is_known: bool,
+    /// Whether `partial` has a preimage.
+    #[serde(skip)]
+    has_secret: bool,
 }
 
 impl Written {
@@ -207,7 +210,7 @@ impl Written {
             label: &|lock| wallet.name_of_lock(lock).or_else(|| address_names.of(lock).map(ToString::to_string)),
             height,
         };
-        Ok(Written { view: partial.view(&viewer), partial: None, file: None, is_known: false })
+        Ok(Written { view: partial.view(&viewer), partial: None, file: None, is_known: false, has_secret: false })
     }
 
     /// Writes the transaction to its file, or keeps its text for printing.
@@ -224,7 +227,9 @@ impl Written {
         }
 
         let seen = Written::seen(context, wallet, &partial, height)?;
-        let Some(path) = &output.output else { return Ok(Written { partial: Some(partial.to_text()), ..seen }) };
+        let Some(path) = &output.output else {
+            return Ok(Written { partial: Some(partial.to_text()), has_secret: partial.has_preimages(), ..seen });
+        };
         write_atomically(path, partial.to_text().as_bytes())?;
         Ok(Written { file: Some(path.clone()), ..seen })
     }

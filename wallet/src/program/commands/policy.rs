@@ -15,7 +15,7 @@ use tally_primitives::printable::is_misleading;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
-use tally_process::system::OpenOptionsExt;
+use tally_process::system::{OpenOptionsExt, close_to_others};
 use tally_process::tally::commands_in;
 use zeroize::Zeroizing;
 
@@ -137,10 +137,12 @@ struct ShownSecret<'a> {
 fn make_secret(context: &Context, file: &Path) -> Result<Printed> {
     let preimage = random_preimage()?;
     let text = Zeroizing::new(format!("{preimage}\n"));
-    // Only the owner may read and write the file, on systems that have such permissions.
     let new = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file);
-    new.and_then(|mut new| new.write_all(text.as_bytes()).and_then(|()| new.sync_all()))
-        .map_err(FileError::io("write", file))?;
+    let mut new = new.map_err(FileError::io("write", file))?;
+    // On Windows, a new file has the rights of its directory. Some drives know no rights at all.
+    let _ = close_to_others(file);
+    new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(FileError::io("write", file))?;
+
     let hash = preimage.hash();
     let text = format!("hash({hash})\nThe secret is in {}. It opens whatever is locked to its hash.", file.display());
     Ok(Printed::new(context, &ShownSecret { hash, file }, text))
