@@ -14,7 +14,7 @@ use crate::files::state_file::StateFileError;
 use crate::files::wallet_file::FileError;
 use crate::keys::KeysError;
 use crate::ledger::CoinError;
-use crate::orders::{BlindSpot, Order, OrderError, OrderId, OrderRef};
+use crate::orders::{BlindSpot, Cancellation, Order, OrderError, OrderId, OrderRef};
 use crate::policies::PolicyUseError;
 use crate::sources::NodesError;
 
@@ -35,8 +35,8 @@ pub enum WalletError {
     #[error("{source}")]
     Undecided { source: OrderError, order: OrderRef },
     /// A cancelled payment may still confirm, and the new transaction does not conflict with it.
-    #[error("order {order} is being cancelled, but {source}")]
-    StillCancelling { source: OrderError, order: OrderId },
+    #[error("order {} is being cancelled, but {source}", order.id())]
+    StillCancelling { source: OrderError, order: OrderRef, cancellation: Cancellation },
     #[error("this wallet has no order {order}: that order belongs to another wallet, network, or copy of this file")]
     ForeignOrder { order: OrderRef },
     #[error(

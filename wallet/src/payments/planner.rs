@@ -6,7 +6,7 @@ use super::plan::Request;
 use super::pricing::{PricedPayment, Pricing};
 use super::{Result, SyncedState, WalletError};
 use crate::ledger::{Ledger, OwnedCoin, sum};
-use crate::orders::{Agreement, Book, OrderError, OrderId, OrderRef, View};
+use crate::orders::{Agreement, Book, OrderError, OrderId, OrderRef, SendRequest, View};
 use crate::sources::Nodes;
 
 pub struct Planner<'a> {
@@ -39,20 +39,20 @@ impl Planner<'_> {
             return Err(refusal("a larger coin has replaced one of them"));
         }
 
-        let planned = self.plan_conflicting(&[order.id()], request, &[]);
+        let planned = self.plan_conflicting(&Conflicts { cancelled: Vec::new(), own: Some(order.id()) }, request, &[]);
         planned.map_err(|error| if error.lacks_funds() { refusal("they are not enough now") } else { error })
     }
 
     /// If the usual choice of coins does not conflict with the earlier orders, some coins are prescribed.
     pub fn plan_conflicting(
         &mut self,
-        earlier: &[OrderId],
+        conflicts: &Conflicts,
         mut request: Request,
         coins: &[OwnedCoin],
     ) -> Result<PricedPayment> {
         let Planner { synced, ledger, nodes, pricing } = self;
         let usual = pricing.plan(nodes, &request, coins)?;
-        if coins_that_exclude(synced.book(), synced.view(), earlier, &usual.payment.spent).is_ok() {
+        if conflicts.needed_coins(synced.book(), synced.view(), &usual.payment.spent).is_ok() {
             return Ok(usual);
         }
 
@@ -62,7 +62,12 @@ impl Planner<'_> {
         let mut view = synced.view().clone();
         synced.fetch_ancestors(ledger, nodes, &all)?.add_to(&mut book, &mut view)?;
 
-        let needed = coins_that_exclude(&book, &view, earlier, &all).map_err(|error| synced.with_reference(error))?;
+        let needed = conflicts.needed_coins(&book, &view, &all).map_err(|error| match error {
+            OrderError::MayConfirm { order, .. } if conflicts.cancelled.contains(&order) => {
+                synced.still_cancelling(error, order)
+            }
+            _ => synced.with_reference(error),
+        })?;
         let (needed, others): (Vec<_>, Vec<_>) =
             coins.iter().cloned().partition(|coin| needed.contains(&coin.outpoint));
         request.must_spend.extend(needed);
@@ -70,16 +75,32 @@ impl Planner<'_> {
     }
 }
 
-fn coins_that_exclude(
-    book: &Book,
-    view: &View,
-    orders: &[OrderId],
-    coins: &[OwnedCoin],
-) -> Result<Vec<OutPoint>, OrderError> {
-    let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-    let mut needed = Vec::new();
-    for id in orders {
-        needed.extend(book.review(view).coins_that_exclude(book.order(*id)?, &coins)?);
+/// The orders whose payments must not confirm together with a new transaction.
+#[derive(Debug)]
+pub struct Conflicts {
+    /// The cancelled orders that it repeats or corrects.
+    pub cancelled: Vec<OrderId>,
+    /// Its own order, unless it begins one.
+    pub own: Option<OrderId>,
+}
+
+impl Conflicts {
+    pub fn of(synced: &SyncedState, request: &SendRequest, own: Option<OrderId>) -> Conflicts {
+        Conflicts { cancelled: synced.review().orders_to_replace(request, own), own }
     }
-    Ok(needed)
+
+    /// Its own order is the last.
+    pub fn orders(&self) -> Vec<OrderId> {
+        self.cancelled.iter().copied().chain(self.own).collect()
+    }
+
+    /// Those of the `coins` that make a transaction conflict with all these orders.
+    fn needed_coins(&self, book: &Book, view: &View, coins: &[OwnedCoin]) -> Result<Vec<OutPoint>, OrderError> {
+        let coins: Vec<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
+        let mut needed = Vec::new();
+        for id in self.orders() {
+            needed.extend(book.review(view).coins_that_exclude(book.order(id)?, &coins)?);
+        }
+        Ok(needed)
+    }
 }

@@ -14,7 +14,7 @@ use crate::files::armour::ArmourError;
 use crate::files::network::NetworkError;
 use crate::files::wallet_file::FileError;
 use crate::keys::KeysError;
-use crate::orders::{OrderError, Status};
+use crate::orders::{Cancellation, OrderError, OrderRef, Status};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::PaymentError;
 use crate::payments::removal::Remedy;
@@ -63,9 +63,11 @@ impl ProgramError {
                 let show = quoted(Transaction(ShownTxid::Whole(*txid)));
                 format!("{show} shows who gets how much; pay the rest with a new order")
             }
-            WalletError::Order(_) | WalletError::StillCancelling { .. } => {
-                "`wallet orders` lists the orders".to_owned()
+            WalletError::StillCancelling { order, cancellation, .. } => {
+                let second = format!("end the order with {}, and repeat this command", quoted(Abandon(*order)));
+                while_cancelling(*order, *cancellation, &second)
             }
+            WalletError::Order(_) => "`wallet orders` lists the orders".to_owned(),
             error if error.exceeds_fee_limit() => "try again when fees are lower".to_owned(),
             error if error.lacks_funds() => "`wallet balance` shows what is spendable".to_owned(),
             _ => return None,
@@ -88,11 +90,6 @@ impl ProgramError {
                 format!("sign and broadcast it, and then wait with {}", quoted(RetryAndWait(*order)))
             }
             ProgramError::EndedUnpaid { .. } => "a payment after all needs a new order".to_owned(),
-            ProgramError::MayPayTwice { order } => format!(
-                "pay with the coin that its cancellation returns, once that is confirmed. For a second payment, which \
-                 may confirm together with the first, end the order with {}, and repeat this command",
-                quoted(Abandon(*order))
-            ),
             ProgramError::PaidAfterAll { order } => format!(
                 "{} shows that payment, and pays nothing. For a second payment, repeat this command afterwards",
                 quoted(Retry(*order))
@@ -206,6 +203,11 @@ fn order_hint_for(error: &WalletError) -> Option<Hint> {
             let retry = quoted(Retry(*order));
             Hint::new(format!("{retry} finishes that order; for a second payment, add --again")).needing(&["again"])
         }
+        WalletError::Undecided { source: OrderError::PaidAfterAll { .. }, order } => {
+            let retry = quoted(Retry(*order));
+            Hint::new(format!("{retry} shows that payment, and pays nothing; for a second payment, add --again"))
+                .needing(&["again"])
+        }
         WalletError::Undecided { source: OrderError::MaybePaid { .. }, order } => Hint::new(format!(
             "if it has paid the order, end that with {}; if not, run {}",
             quoted(Abandon(*order)),
@@ -217,11 +219,10 @@ fn order_hint_for(error: &WalletError) -> Option<Hint> {
             quoted(Retry(*order)),
             quoted(Abandon(*order))
         )),
-        WalletError::StillCancelling { order, .. } => Hint::new(format!(
-            "pay with the coin that its cancellation returns, or wait until `wallet orders` no longer lists order \
-             {order} as cancelling. If you accept that both may confirm, add --again"
-        ))
-        .needing(&["again"]),
+        WalletError::StillCancelling { order, cancellation, .. } => {
+            let second = format!("add --again, or end the order with {}", quoted(Abandon(*order)));
+            Hint::new(while_cancelling(*order, *cancellation, &second)).needing(&["again"])
+        }
         WalletError::CannotTell { order, .. } => Hint::new(format!(
             "ask a node that has all blocks; if you are sure that it is unpaid, run {}",
             quoted(RetryAnyway(*order))
@@ -234,6 +235,22 @@ fn order_hint_for(error: &WalletError) -> Option<Hint> {
         WalletError::Unanswered { next_step, .. } => for_unanswered(next_step),
         _ => return None,
     })
+}
+
+/// `second` says how to make a second payment.
+fn while_cancelling(order: OrderRef, cancellation: Cancellation, second: &str) -> String {
+    let safe_way = match cancellation {
+        Cancellation::Missing => "its coins are missing, so no payment can take its place now".to_owned(),
+        Cancellation::Unconfirmed => {
+            "wait until a block has its cancellation, or pay with the coin that its cancellation returns".to_owned()
+        }
+        Cancellation::Confirmed => format!(
+            "pay with the coin that its cancellation returns, or wait until `wallet orders` no longer lists order {} \
+             as cancelling",
+            order.id()
+        ),
+    };
+    format!("{safe_way}. If you accept that both may confirm, {second}")
 }
 
 fn for_unanswered(next_step: &NextStep) -> Hint {
@@ -259,6 +276,7 @@ fn for_order(error: &OrderError) -> Hint {
             Hint::new(format!("{} takes it back", quoted(Cancel(ShownTxid::Whole(*txid)))))
         }
         OrderError::Ambiguous { .. }
+        | OrderError::PaidAfterAll { .. }
         | OrderError::MaybePaid { .. }
         | OrderError::MayConfirm { .. }
         | OrderError::NotStuck { .. }

@@ -297,14 +297,10 @@ pub enum ProgramError {
     EndedUnpaid { order: OrderId, status: Status },
     #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
     OutcomeLost { order: OrderId },
-    /// `partial create` cannot conflict with an equal payment that is being cancelled.
     #[error(
-        "order {} pays the same and is being cancelled, but may still confirm. The coins that can be spent now do not \
-         prevent that: nothing was created",
+        "order {} pays the same recipient, and is confirmed although it was cancelled: nothing was created",
         order.id()
     )]
-    MayPayTwice { order: OrderRef },
-    #[error("order {} pays the same, and is confirmed although it was cancelled: nothing was created", order.id())]
     PaidAfterAll { order: OrderRef },
     #[error("you have cancelled that payment before, and made it again in transaction {new}: nothing was cancelled")]
     Remade { new: Txid, is_confirmed: bool },

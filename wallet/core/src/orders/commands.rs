@@ -9,6 +9,8 @@
 //! | any other in doubt | it asks | an error |
 //! | paid, while its owner thinks that it is being cancelled | it asks | an error |
 //!
+//! The last row also holds for an order that only shares a recipient.
+//!
 //! Only `send` and `retry` sign for a blocked or failed order, because `bump` would have to guess its options.
 
 use serde::{Deserialize, Serialize};
@@ -74,7 +76,7 @@ pub struct Caller {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Sign the first attempt of a new order. It may have to conflict with an equal order that is being cancelled.
+    /// Sign the first attempt of a new order. It may repeat an equal order that is being cancelled.
     Begin { conflicts_with: Option<OrderId> },
     /// Sign another attempt.
     Sign(OrderId),
@@ -94,6 +96,8 @@ pub enum OrderError {
         "order {order} ({status}) has the same recipients and amounts, and you may mean that one: nothing was sent"
     )]
     Ambiguous { order: OrderId, status: Status },
+    #[error("order {order} pays a recipient of this payment, and is confirmed although it was cancelled: nothing was sent")]
+    PaidAfterAll { order: OrderId },
     #[error("your transaction {txid} pays a recipient of order {order}, perhaps in its place: nothing was sent")]
     MaybePaid { order: OrderId, txid: Txid },
     #[error("{txid} pays this order, but with other recipients or amounts: nothing was sent")]
@@ -199,10 +203,15 @@ impl Review<'_> {
         coins: &[OutPoint],
         caller: &Caller,
     ) -> Result<Step, OrderError> {
-        let equal = self.equal_receipts(&request.terms);
-        let surprise = equal.iter().find(|one| request.intent == Intent::Unstated && self.may_seem_cancelled(one));
-        if let Some(&Receipt { order: Some(order), status, .. }) = surprise {
+        let related = self.related_receipts(&request.terms);
+        let (equal, others): (Vec<_>, Vec<_>) = related.iter().partition(|one| one.digest == request.terms.digest);
+
+        let is_surprise = |receipt: &&&Receipt| request.intent == Intent::Unstated && self.may_seem_cancelled(receipt);
+        if let Some(&&Receipt { order: Some(order), status, .. }) = equal.iter().find(is_surprise) {
             return Err(OrderError::Ambiguous { order, status });
+        }
+        if let Some(order) = others.iter().find(is_surprise).and_then(|receipt| receipt.order) {
+            return Err(OrderError::PaidAfterAll { order });
         }
 
         let is_same = |receipt: &Receipt| {
@@ -215,7 +224,7 @@ impl Review<'_> {
                 && (request.intent == Intent::Unstated || is_same(receipt))
         };
 
-        let likeliest = equal.iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
+        let likeliest = equal.into_iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
         if let Some(receipt @ Receipt { order: Some(order), status, .. }) = likeliest {
             if caller.can_be_asked || !is_same(receipt) {
                 return Err(OrderError::Ambiguous { order: *order, status: *status });
@@ -224,11 +233,10 @@ impl Review<'_> {
         }
 
         // The owner has cancelled a payment and makes it again. Only one of the two may confirm.
-        let first =
-            self.cancelling_orders(&request.terms).first().copied().filter(|_| request.intent == Intent::Unstated);
-        Ok(match first.map(|id| self.book.order(id)).transpose()? {
+        let repeated = self.related(&request.terms).equal_orders.into_iter().find(|order| self.is_repeated_by(order, request));
+        Ok(match repeated {
             Some(order) if order.is_cancelled && order.purpose.is_none() => Step::Sign(order.id),
-            _ => Step::Begin { conflicts_with: first },
+            _ => Step::Begin { conflicts_with: repeated.map(Order::id) },
         })
     }
 

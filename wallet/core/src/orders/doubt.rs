@@ -4,9 +4,9 @@
 //! Only then can an equal `send` mean that order. A payment that the wallet has sent again is not in doubt.
 //! A refused `broadcast` puts no other order in doubt, and a draft does so only once a node has it.
 //!
-//! A block may also confirm a payment that its owner has cancelled. An owner who does not know that yet expects an equal
-//! `send` to take its place, but it would pay a second time. So that `send` puts the order in doubt, and is refused
-//! until the owner says which payment they mean.
+//! A block may also confirm a payment that its owner has cancelled. An owner who does not know that yet expects the
+//! next `send` to that recipient to take its place, but it would pay a second time. So that `send` puts the order in
+//! doubt, and is refused until the owner says which payment they mean.
 //!
 //! A doubt ends:
 //! - when `send` or `retry` reports the order, and exits with 0 or reaches its `--timeout`;
@@ -37,9 +37,9 @@ pub struct Doubt {
     /// Whether the command had printed the txid, and was interrupted while it waited for a confirmation.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_wait_interrupted: bool,
-    /// Whether an equal `send` came before the owner knew that the cancelled order is paid.
+    /// Whether a `send` to one of its recipients came before the owner knew that the cancelled order is paid.
     #[serde(skip_serializing_if = "Not::not")]
-    has_cancellation_failed: bool,
+    pub(super) has_cancellation_failed: bool,
 }
 
 impl Doubt {
@@ -122,7 +122,7 @@ impl Review<'_> {
         order.is_cancelled && !order.is_abandoned && !order.is_payment_told && self.status(order).is_paid()
     }
 
-    /// Whether an equal `send` may be meant to take the place of this paid order.
+    /// Whether a `send` to one of its recipients may be meant to take the place of this paid order.
     pub(super) fn may_seem_cancelled(&self, receipt: &Receipt) -> bool {
         let open = receipt.order.and_then(|id| self.book.order(id).ok());
         let was_refused = receipt.doubt.has_cancellation_failed && receipt.status.is_paid();
@@ -204,10 +204,9 @@ impl Book {
     /// own news comes too late for its owner, and a script may repeat it unchanged.
     pub fn doubt_failed_cancellations(&mut self, view: &View, terms: &Terms) {
         let review = self.review(view);
-        let mut failed = review.related(terms).equal_orders;
-        failed.retain(|order| review.is_paid_though_cancelled(order));
+        let mut failed = review.paid_though_cancelled(terms);
         // An equal `send` means an order in doubt anyway.
-        failed.retain(|order| order.is_cancelled || !order.doubt.exists);
+        failed.retain(|order| order.is_cancelled || !order.doubt.exists || !order.is_equal_to(terms));
 
         let failed: Vec<OrderId> = failed.into_iter().map(Order::id).collect();
         for order in self.orders.iter_mut().filter(|order| failed.contains(&order.id)) {
@@ -308,11 +307,13 @@ impl Book {
         }
     }
 
-    /// With `--again` the owner says that they know of the equal payment.
+    /// With `--again` the owner says that they know of the equal payment, and of a cancelled one that has confirmed.
     pub(super) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
-        let mut equal = self.review(view).equal_receipts(terms);
-        equal.retain(|receipt| receipt.status.is_paid());
-        for id in equal.into_iter().filter_map(|receipt| receipt.order) {
+        let mut known = self.review(view).related_receipts(terms);
+        known.retain(|receipt| receipt.status.is_paid());
+        known.retain(|receipt| receipt.digest == terms.digest || receipt.doubt.has_cancellation_failed);
+
+        for id in known.into_iter().filter_map(|receipt| receipt.order) {
             self.end_doubt(view, id);
         }
     }

@@ -31,7 +31,6 @@
 mod agreement;
 mod batch;
 mod commands;
-mod deprecated;
 mod doubt;
 mod graph;
 mod holds;
@@ -59,13 +58,12 @@ use crate::policies::UnixTime;
 pub use agreement::Agreement;
 pub use batch::Transfers;
 pub use commands::{Balances, Caller, Intent, Options, OrderError, SendRequest, Step};
-#[expect(deprecated, reason = "released paths keep working")]
-pub use deprecated::{News, Wish};
 pub use doubt::{Doubt, StatusChange};
 pub use graph::{Graph, Stored, in_hex};
 pub use machine::{Answer, Circumstances, CoinChoice, Command, Effect, Event, Facts, Sending, Signed};
 pub use receipts::Receipt;
 pub use reference::OrderRef;
+pub use remakes::Cancellation;
 pub use review::{FINAL_DEPTH, Fate, OwnPayment, Place, Review, Status, View};
 pub use substitutes::BlindSpot;
 pub use terms::{Recipient, SendAmount, Terms};
@@ -130,7 +128,7 @@ pub struct Order {
     /// An equal order that was being cancelled when this one began. The rule covers its attempts too.
     #[serde(skip_serializing_if = "Option::is_none")]
     conflicts_with: Option<OrderId>,
-    /// Further orders of that kind.
+    /// The other cancelled orders whose place it takes: further equal ones, and those that it corrects.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     also_conflicts_with: Vec<OrderId>,
     /// The equal orders that needed `retry` or a signature when this one began. The owner may have meant one payment.

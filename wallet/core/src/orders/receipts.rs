@@ -139,10 +139,14 @@ impl Review<'_> {
         })
     }
 
-    /// The finished orders whose owner has heard all news about them.
+    /// The finished orders whose owner has heard all news about them. One that stops each `send` to its recipients stays
+    /// whole, because a receipt does not name them.
     pub fn ended_orders(&self) -> Vec<&Order> {
         let news = self.news();
-        let finished = self.book.orders.iter().filter(|order| self.status(order).is_finished());
+        let finished = self.book.orders.iter().filter(|order| match self.status(order) {
+            Status::Settled => !order.doubt.has_cancellation_failed,
+            status => status.is_finished(),
+        });
         finished.filter(|order| news.iter().all(|news| order.attempt(&news.txid()).is_none())).collect()
     }
 }

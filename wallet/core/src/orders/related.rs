@@ -35,7 +35,7 @@ impl<'a> Review<'a> {
         let mut orders = Vec::new();
         let mut equal_orders = Vec::new();
         for order in &self.book.orders {
-            let is_equal = order.terms.digest == terms.digest;
+            let is_equal = order.is_equal_to(terms);
             if is_equal {
                 equal_orders.push(order);
             }
@@ -51,10 +51,10 @@ impl<'a> Review<'a> {
         Related { orders, equal_orders, equal_receipts, transactions: transactions.collect() }
     }
 
-    /// The open and the finished orders with these recipients and amounts.
-    pub(super) fn equal_receipts(&self, terms: &Terms) -> Vec<Receipt> {
+    /// The open orders that pay any of these recipients, and the finished ones with the same recipients and amounts.
+    pub(super) fn related_receipts(&self, terms: &Terms) -> Vec<Receipt> {
         let related = self.related(terms);
-        let open = related.equal_orders.into_iter().filter_map(|order| self.receipt(order));
+        let open = related.orders.into_iter().filter_map(|order| self.receipt(order));
         open.chain(related.equal_receipts.into_iter().cloned()).collect()
     }
 }

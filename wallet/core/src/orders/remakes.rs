@@ -1,21 +1,34 @@
-//! The owner cancels a payment, and makes it again. The cancelled one may still confirm, so the new one must conflict
-//! with it.
+//! The owner cancels a payment, and makes it again or corrects it. The cancelled one may still confirm, so the new one
+//! must conflict with it.
+//!
+//! | the new payment | conflicts with the cancelled one |
+//! |---|---|
+//! | is equal, and has no purpose | until the cancellation is final |
+//! | shares a recipient | until a block has the cancellation |
+//! | is a second payment (`--again`, or a click) | not at all |
 //!
 //! That also holds if the wallet has signed or seen the cancellation of a co-signer or a copy. `partial create` follows
 //! the rule without a question. A policy can spend the coin of a cancellation only once that is confirmed. For a second
 //! payment, the owner first abandons the cancelling order, or retries the confirmed one.
 //!
-//! A payment with other amounts, or a second one, need not conflict. Its command only warns about the cancelled orders
-//! to the same recipients.
-//!
 //! `abandoned` is a status of its own, because `cancelled` promises that the order cannot confirm, and `cancelling`
 //! that equal payments conflict with it.
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Transaction};
 
 use super::graph::inputs;
-use super::{Attempt, Book, Command, Order, OrderId, Receipt, Review, Signed, Status, Terms};
+use super::{Attempt, Book, Command, Intent, Order, OrderId, Review, SendRequest, Signed, Status, Terms};
+
+/// How far the cancellation of an order has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cancellation {
+    /// The order had no coins to pay back, so the wallet has only stopped sending it.
+    Missing,
+    Unconfirmed,
+    /// A block has a transaction that conflicts with the payment, but that block is not final.
+    Confirmed,
+}
 
 impl Order {
     /// The other orders whose place this one takes.
@@ -25,6 +38,11 @@ impl Order {
 
     pub(super) fn replaces(&self, other: &Order) -> bool {
         self.replaced_orders().any(|id| id == other.id)
+    }
+
+    /// Whether it has these very recipients and amounts.
+    pub fn is_equal_to(&self, terms: &Terms) -> bool {
+        self.terms.digest == terms.digest
     }
 }
 
@@ -44,41 +62,69 @@ impl Review<'_> {
         self.has_untold_payment(order) || (self.book.is_cancelled_elsewhere(order) && self.status(order).is_paid())
     }
 
-    /// The orders that a payment with these terms makes again.
-    #[doc(hidden)]
-    pub fn cancelling_orders(&self, terms: &Terms) -> Vec<OrderId> {
-        let equal = self.related(terms).equal_orders.into_iter();
-        equal.filter(|order| self.is_being_cancelled(order)).map(Order::id).collect()
+    /// Whether an order is being cancelled, and the next block could pay it nevertheless.
+    fn may_confirm_next(&self, order: &Order) -> bool {
+        self.is_being_cancelled(order) && order.payments().any(|payment| self.fits_chain(payment))
     }
 
-    /// An equal order that is paid, although its owner may think that it is being cancelled.
-    #[doc(hidden)]
+    /// Only for an order that is being cancelled.
+    pub fn cancellation_of(&self, order: &Order) -> Cancellation {
+        if !self.may_confirm_next(order) {
+            Cancellation::Confirmed
+        } else if order.is_cancelled && !order.attempts.iter().any(|attempt| attempt.is_cancellation) {
+            Cancellation::Missing
+        } else {
+            Cancellation::Unconfirmed
+        }
+    }
+
+    /// Whether the attempts of `order` must still conflict with the payments of an order whose place it takes. If that
+    /// one was paid after all, the owner is asked about it as a substitute.
+    pub(super) fn must_exclude(&self, order: &Order, replaced: &Order) -> bool {
+        self.may_confirm_next(replaced) || (self.is_being_cancelled(replaced) && replaced.is_equal_to(&order.terms))
+    }
+
+    /// The cancelled orders that a payment must conflict with. `existing` is its own order, unless it begins one.
+    pub fn orders_to_replace(&self, request: &SendRequest, existing: Option<OrderId>) -> Vec<OrderId> {
+        let own = existing.and_then(|id| self.book.order(id).ok());
+        let is_retry = own.is_some_and(|order| !order.is_cancelled && order.is_equal_to(&request.terms));
+        if is_retry || request.intent != Intent::Unstated || request.terms.recipients.is_empty() {
+            return Vec::new();
+        }
+
+        let mut orders = self.related(&request.terms).orders;
+        orders.retain(|order| self.may_confirm_next(order) || self.is_repeated_by(order, request));
+        orders.into_iter().map(Order::id).filter(|id| Some(*id) != existing).collect()
+    }
+
+    /// Whether a `send` makes this cancelled order again.
+    pub(super) fn is_repeated_by(&self, order: &Order, request: &SendRequest) -> bool {
+        request.purpose.is_none()
+            && request.intent == Intent::Unstated
+            && order.is_equal_to(&request.terms)
+            && self.is_being_cancelled(order)
+    }
+
+    /// An order that has paid any of these recipients, although its owner may think that it is being cancelled.
     pub fn failed_cancellation(&self, terms: &Terms) -> Option<OrderId> {
-        let has_failed = |receipt: &Receipt| {
-            let open = receipt.order.and_then(|id| self.book.order(id).ok());
-            self.may_seem_cancelled(receipt) || open.is_some_and(|order| self.is_paid_though_cancelled(order))
-        };
-        self.equal_receipts(terms).into_iter().find(has_failed)?.order
+        let receipts = self.related_receipts(terms);
+        let refused = receipts.iter().find(|receipt| self.may_seem_cancelled(receipt)).and_then(|receipt| receipt.order);
+        refused.or_else(|| self.paid_though_cancelled(terms).first().map(|order| order.id))
     }
 
     /// The orders that have paid any of these recipients although they were cancelled, unless a command has said so.
-    #[doc(hidden)]
+    /// After the cancellation of a co-signer or a copy, an equal order counts until `retry`.
     pub fn paid_though_cancelled(&self, terms: &Terms) -> Vec<&Order> {
         let mut orders = self.related(terms).orders;
-        orders.retain(|order| self.is_paid_though_cancelled(order) && !order.is_payment_told);
+        orders.retain(|order| self.is_paid_though_cancelled(order) && (!order.is_payment_told || order.is_equal_to(terms)));
         orders
     }
 
     /// The cancelled orders to any of these recipients that the next block could pay, together with a new transaction
     /// that spends these coins.
-    #[doc(hidden)]
     pub fn cancelling_beside(&self, terms: &Terms, coins: &[OutPoint]) -> Vec<&Order> {
         let mut orders = self.related(terms).orders;
-        orders.retain(|order| {
-            self.is_being_cancelled(order)
-                && order.payments().any(|payment| self.fits_chain(payment))
-                && self.coins_that_exclude(order, coins).is_err()
-        });
+        orders.retain(|order| self.may_confirm_next(order) && self.coins_that_exclude(order, coins).is_err());
         orders
     }
 
@@ -88,7 +134,6 @@ impl Review<'_> {
     }
 
     /// The payment that the owner has made in place of a cancelled one. `txid` is that one, or its cancellation.
-    #[doc(hidden)]
     pub fn remake_of(&self, txid: &Txid) -> Option<Txid> {
         let order = self.book.order_with(txid)?;
         let old = order.attempt(txid)?;
@@ -102,28 +147,35 @@ impl Review<'_> {
         let was_cancelled = old.is_cancellation || self.book.is_unwanted(old) && has_same_terms;
 
         let is_wanted = |new: &Order| !new.is_cancelled && !self.book.is_cancelled_elsewhere(new);
-        let is_remake = |new: &&Order| is_wanted(new) && (new.id == order.id || new.replaces(order));
+        let repeats = |new: &Order| new.id == order.id || (new.replaces(order) && new.is_equal_to(&order.terms));
+        let is_remake = |new: &&Order| is_wanted(new) && repeats(new);
         let remake = self.book.orders.iter().filter(is_remake).min_by_key(|new| new.id != order.id)?;
         let newest = self.paying_attempt(remake).or(remake.payments().next_back())?;
         was_cancelled.then_some(newest.txid)
     }
 
-    /// Makes `order` take the place of the equal orders that are being cancelled, if its next attempt makes them again.
+    /// Makes `order` take the place of the cancelled orders that its next attempt repeats or corrects.
     pub(super) fn link_to_cancelling(&self, order: &mut Order, signed: &Signed) {
-        let is_remake = |other: &Order| match &signed.command {
-            Command::Begin { conflicts_with, .. } => conflicts_with.is_some(),
-            Command::Retry { .. } => order.is_cancelled,
-            // Its coins were chosen earlier or elsewhere.
-            Command::Broadcast { .. } if !order.terms.recipients.is_empty() => {
-                self.coins_that_exclude(other, &inputs(&signed.stored.transaction)).is_ok()
-            }
-            _ => false,
+        let mut replaced = match &signed.command {
+            Command::Begin { wish, .. } => self.orders_to_replace(wish, None),
+            Command::Retry { wish, .. } => self.orders_to_replace(wish, Some(order.id)),
+            Command::Broadcast { .. } => self.orders_excluded_by(&signed.stored.transaction, &order.terms),
+            Command::Bump(_) | Command::Cancel(_) | Command::Fund { .. } => Vec::new(),
         };
 
-        let is_new = |other: &Order| other.id != order.id && !order.replaces(other) && is_remake(other);
-        let mut others = self.cancelling_orders(&order.terms);
-        others.retain(|id| self.book.order(*id).is_ok_and(is_new));
-        order.also_conflicts_with.extend(others);
+        replaced.retain(|id| *id != order.id && order.replaced_orders().all(|known| known != *id));
+        order.also_conflicts_with.extend(replaced);
+    }
+
+    /// The coins of a finished transaction were chosen earlier or elsewhere, so it replaces only the orders that it
+    /// happens to conflict with.
+    fn orders_excluded_by(&self, transaction: &Transaction, terms: &Terms) -> Vec<OrderId> {
+        let coins = inputs(transaction);
+        let request = SendRequest { terms: terms.clone(), ..SendRequest::default() };
+
+        let mut orders = self.orders_to_replace(&request, None);
+        orders.retain(|id| self.book.order(*id).is_ok_and(|order| self.coins_that_exclude(order, &coins).is_ok()));
+        orders
     }
 }
 

@@ -408,9 +408,8 @@ impl<'a> Review<'a> {
     pub fn coins_that_exclude(&self, order: &Order, coins: &[OutPoint]) -> Result<Vec<OutPoint>, OrderError> {
         let graph = &self.book.graph;
         let mut chosen = Vec::new();
-        // If such an order was paid after all, the owner is asked about it as a substitute.
         let cancelling = order.replaced_orders().filter_map(|id| self.book.order(id).ok());
-        let cancelling = cancelling.filter(|other| self.is_being_cancelled(other));
+        let cancelling = cancelling.filter(|other| self.must_exclude(order, other));
 
         for old in
             order.payments().rev().chain(cancelling.flat_map(Order::payments)).filter(|attempt| !self.is_dead(attempt))

@@ -46,7 +46,7 @@ pub struct SyncOptions<'a> {
     pub is_for_contract: bool,
     /// Fetch only enough coins for this amount, if possible. For a wallet [without its cache](Wallet::without_cache).
     pub excerpt_for: Option<Amount>,
-    /// What `partial create` pays, or a `send` without a purpose or `--again`. It may replace a cancelled payment.
+    /// What `partial create` pays, or a `send` without a purpose or `--again`. It may repeat or correct a cancelled payment.
     pub plain_send: Option<&'a Terms>,
 }
 

@@ -79,9 +79,10 @@ impl SyncedState {
     pub fn with_reference(&self, error: OrderError) -> WalletError {
         match error {
             OrderError::MayConfirm { order, .. } if self.book.order(order).is_ok_and(Order::is_cancelled) => {
-                WalletError::StillCancelling { source: error, order }
+                self.still_cancelling(error, order)
             }
             OrderError::Ambiguous { order, .. }
+            | OrderError::PaidAfterAll { order }
             | OrderError::MaybePaid { order, .. }
             | OrderError::MayConfirm { order, .. }
                 if !matches!(self.book.order(order), Err(OrderError::Unknown { .. })) =>
@@ -90,6 +91,15 @@ impl SyncedState {
             }
             _ => error.into(),
         }
+    }
+
+    /// The error of a payment that cannot conflict with this cancelled order.
+    pub(super) fn still_cancelling(&self, source: OrderError, id: OrderId) -> WalletError {
+        let cancellation = match self.book.order(id) {
+            Ok(order) => self.review().cancellation_of(order),
+            Err(error) => return error.into(),
+        };
+        WalletError::StillCancelling { source, order: self.book.reference(id), cancellation }
     }
 
     /// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.

@@ -23,10 +23,10 @@ use crate::files::wallet_file::{Closed, FileError};
 use crate::keys::Keychain;
 use crate::keys::words::without_margins;
 use crate::ledger::OwnedCoin;
-use crate::orders::Terms;
+use crate::orders::{SendRequest, Terms};
 use crate::payments::partial::{OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins};
 use crate::payments::plan::{DEFAULT_MAX_FEE, FeeLimit, Payment, Recipient, Request, SendAmount};
-use crate::payments::planner::Planner;
+use crate::payments::planner::{Conflicts, Planner};
 use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Price, PricedPayment, Pricing};
 use crate::payments::{Funds, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, note_signature};
 use crate::policies::{Condition, KeyNames, PolicyUseError};
@@ -293,14 +293,14 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let sync_options = SyncOptions { plain_send: Some(&terms), ..context.sync_options(Scope::Coins) };
     let synced = wallet.sync(&mut nodes, sync_options)?;
 
-    // As with `send`, a cancelled payment that is made again must arrive only once.
+    // As with `send`, a cancelled payment that is made again or corrected must arrive only once.
     if let Some(order) = synced.review().failed_cancellation(&terms) {
         return Err(ProgramError::PaidAfterAll { order: synced.book().reference(order) });
     }
-    let cancelling = synced.review().cancelling_orders(&terms);
+    let conflicts = Conflicts::of(&synced, &SendRequest { terms: terms.clone(), ..SendRequest::default() }, None);
 
     let Funds { height, coins, withheld } = match &policy {
-        Some(policy) => Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&cancelling))?,
+        Some(policy) => Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&conflicts.orders()))?,
         None => Funds::of_wallet(&wallet, &synced.snapshot),
     };
     let change_policy = policy.map_or_else(|| wallet.account.policy(wallet.own_path(Keychain::Change)), Ok)?;
@@ -320,13 +320,7 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
     };
     let mut planner = Planner { synced: &synced, ledger: wallet.ledger(), nodes: &mut nodes, pricing };
-    let priced = planner.plan_conflicting(&cancelling, request, &coins).map_err(|error| match error {
-        WalletError::StillCancelling { order, .. } => {
-            ProgramError::MayPayTwice { order: synced.book().reference(order) }
-        }
-        WalletError::Undecided { order, .. } => ProgramError::MayPayTwice { order },
-        error => error.with_withheld(withheld).into(),
-    })?;
+    let priced = planner.plan_conflicting(&conflicts, request, &coins).map_err(|error| error.with_withheld(withheld))?;
 
     warn_if_held_back(context, &mut nodes, &priced);
     let PricedPayment { payment, price } = priced;
@@ -348,8 +342,7 @@ fn explain_payment(context: &Context, synced: &SyncedState, terms: &Terms, payme
     }
 
     let coins = Vec::from_iter(payment.spent.iter().map(|coin| coin.outpoint));
-    let new = NewTransaction { order: None, terms, coins: &coins };
-    for warning in [new.cancelled_orders(synced), new.drafts_with_its_coins(synced, &[])].concat() {
+    for warning in (NewTransaction { order: None, terms, coins: &coins }).drafts_with_its_coins(synced, &[]) {
         context.notices.warning(warning);
     }
 }

@@ -6,7 +6,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::names::Names;
 use tally_primitives::transaction::OutPoint;
 
-use crate::orders::{Order, OrderId, Terms};
+use crate::orders::{Cancellation, Order, OrderId, Terms};
 use crate::payments::{SyncedState, Wallet};
 
 /// A transaction that is about to be sent, or to be handed to its signers.
@@ -33,7 +33,8 @@ impl NewTransaction<'_> {
         warnings
     }
 
-    /// People cancel a payment, correct it, and send it again. But the cancelled one may still confirm, or has.
+    /// A second payment, or one that was signed earlier, need not conflict with a cancelled one. That one may still
+    /// confirm, or has.
     pub fn cancelled_orders(&self, synced: &SyncedState) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.terms.recipients.is_empty() {
@@ -41,9 +42,10 @@ impl NewTransaction<'_> {
         }
 
         for order in synced.review().cancelling_beside(self.terms, self.coins) {
-            // `cancel` can only drop a payment whose coins are missing.
-            let is_dropped = order.is_cancelled() && !order.attempts().iter().any(|attempt| attempt.is_cancellation);
-            let advice = if is_dropped { "" } else { ". To avoid that, wait until a block has its cancellation" };
+            let advice = match synced.review().cancellation_of(order) {
+                Cancellation::Unconfirmed => ". To avoid that, wait until a block has its cancellation",
+                Cancellation::Missing | Cancellation::Confirmed => "",
+            };
             warnings.push(format!("{} and is being cancelled, but both may confirm{advice}", self.describe(order)));
         }
 
@@ -78,7 +80,7 @@ impl NewTransaction<'_> {
     }
 
     fn describe(&self, order: &Order) -> String {
-        let what = if order.terms().digest == self.terms.digest { "the same" } else { "a recipient of this payment" };
+        let what = if order.is_equal_to(self.terms) { "the same" } else { "a recipient of this payment" };
         format!("order {} pays {what}", order.id())
     }
 }

@@ -6,7 +6,7 @@ use tally_primitives::units::Amount;
 use super::Instruction;
 use crate::files::waiter::Waiter;
 use crate::orders::{
-    Caller, Circumstances, CoinChoice, Command, Intent, Order, OrderError, OrderId, Receipt, SendRequest, Step, Terms,
+    Caller, Circumstances, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step,
 };
 use crate::payments::{SyncedState, Wallet, WalletError};
 use crate::program::commands::paying::Session;
@@ -21,7 +21,7 @@ pub(super) enum FoundOrder {
 /// The order that the next transaction pays.
 #[derive(Clone, Copy)]
 pub(super) enum UnpaidOrder {
-    /// It may have to conflict with an equal order that is being cancelled.
+    /// It may repeat an equal order that is being cancelled.
     New {
         conflicts_with: Option<OrderId>,
         coins: CoinChoice,
@@ -41,14 +41,11 @@ impl UnpaidOrder {
         }
     }
 
-    /// The orders whose payments must not confirm together with the next one. The repeated one is the last.
-    pub fn conflicting(self, synced: &SyncedState, terms: &Terms) -> Vec<OrderId> {
-        let Some(earlier) = self.earlier() else { return Vec::new() };
-        let is_remake =
-            matches!(self, UnpaidOrder::New { .. }) || synced.book().order(earlier).is_ok_and(Order::is_cancelled);
-
-        let others = if is_remake { synced.review().cancelling_orders(terms) } else { Vec::new() };
-        others.into_iter().filter(|id| *id != earlier).chain([earlier]).collect()
+    pub fn id(self) -> Option<OrderId> {
+        match self {
+            UnpaidOrder::New { .. } => None,
+            UnpaidOrder::Existing { id, .. } => Some(id),
+        }
     }
 
     pub fn coin_choice(self) -> CoinChoice {
@@ -85,20 +82,15 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
     let archived = request.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;
     let mut step = review.send_coins(request, named_coins, &caller, &archived.unwrap_or_default());
 
-    match step {
-        Err(OrderError::Ambiguous { order, status }) if caller.can_be_asked => {
-            notices.say(format_args!("Order {order} has the same recipients and amounts. It is {status}."));
-            if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
-                request.intent = Intent::Again;
-                return Ok(FoundOrder::ToPay(UnpaidOrder::New { conflicts_with: None, coins }));
-            }
-            step = review.retry(order, &caller);
+    if let Some(twin) = step.as_ref().err().and_then(Twin::named_by).filter(|_| caller.can_be_asked) {
+        notices.say(twin.description);
+        if prompt::ask_either("Do you mean that payment, or a second one?", ["that", "second"])? == "second" {
+            request.intent = Intent::Again;
+            return Ok(FoundOrder::ToPay(UnpaidOrder::New { conflicts_with: None, coins }));
         }
-        Ok(Step::Report(_)) if request.purpose.is_none() && !session.context.is_background => {
-            notices
-                .note("an equal payment was in doubt, so this command repeats it. For a second payment, use --again");
-        }
-        _ => {}
+        step = review.retry(twin.order, &caller);
+    } else if matches!(step, Ok(Step::Report(_))) && request.purpose.is_none() && !session.context.is_background {
+        notices.note("an equal payment was in doubt, so this command repeats it. For a second payment, use --again");
     }
 
     Ok(match ask_about_substitute(session, &caller, step)? {
@@ -110,6 +102,30 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
             FoundOrder::ToPay(UnpaidOrder::Existing { id, coins })
         }
     })
+}
+
+/// An earlier order that the owner may mean.
+struct Twin {
+    order: OrderId,
+    description: String,
+}
+
+impl Twin {
+    fn named_by(error: &OrderError) -> Option<Twin> {
+        match *error {
+            OrderError::Ambiguous { order, status } => Some(Twin {
+                order,
+                description: format!("Order {order} has the same recipients and amounts. It is {status}."),
+            }),
+            OrderError::PaidAfterAll { order } => Some(Twin {
+                order,
+                description: format!(
+                    "Order {order} pays a recipient of this payment. It is confirmed, although it was cancelled."
+                ),
+            }),
+            _ => None,
+        }
+    }
 }
 
 pub(super) fn caller_of(session: &Session<'_>) -> Caller {

@@ -11,9 +11,9 @@ use super::labels::{address_labels, output_labels};
 use super::order::UnpaidOrder;
 use super::summary::Summary;
 use crate::ledger::{CoinError, OwnedCoin, Snapshot, saturating_sum, sum};
-use crate::orders::{Agreement, CoinChoice, OrderId, OrderRef, Terms};
+use crate::orders::{Agreement, CoinChoice, OrderRef, SendRequest};
 use crate::payments::plan::{FeeLimit, Payment, Request};
-use crate::payments::planner::Planner;
+use crate::payments::planner::{Conflicts, Planner};
 use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
 use crate::payments::{OnlineWallet, SpendableCoins, SyncedState, Wallet, WithheldSum, history, why_not_spendable};
 use crate::program::Result;
@@ -33,7 +33,7 @@ pub(super) fn select_coins(
 ) -> Result<Draft> {
     // 1. Find the earlier attempts, if there are any. The new transaction must conflict with them, so that only one can
     // confirm.
-    let earlier = EarlierAttempts::find(&session.synced, order, &instruction.request.terms)?;
+    let earlier = EarlierAttempts::find(&session.synced, order, &instruction.request)?;
 
     // 2. Ask the node for a fee rate, unless the owner has named one.
     let pricing = ask_fee_rate(session, fee)?;
@@ -52,14 +52,15 @@ pub(super) fn select_coins(
         priced: &priced,
         spendable: &spendable,
         left: left.as_deref().unwrap_or_default(),
-        repeats: earlier.newest(),
+        repeats: earlier.repeated,
+        corrects: earlier.payments.last().copied(),
     };
     let summary = summary.text(session);
 
     // 6. Add what the wallet file keeps beside the transaction: the labels, and the owner's instruction.
     Ok(Draft {
         circumstances: order.circumstances(fee.max_fee),
-        earlier: earlier.newest(),
+        earlier: earlier.repeated.or(earlier.payments.last().copied()),
         signer: spendable.signer,
         missing: spendable.missing,
         left: left.map(|left| saturating_sum(left.into_iter().map(|sum| sum.amount))),
@@ -69,10 +70,11 @@ pub(super) fn select_coins(
 
 /// What earlier transactions demand of the next one. A first attempt has none of this.
 struct EarlierAttempts {
-    /// The orders to conflict with.
-    orders: Vec<OrderId>,
-    /// Their payments. The one that is repeated is the last.
+    conflicts: Conflicts,
+    /// The payments of those orders.
     payments: Vec<Txid>,
+    /// The one of them that pays the same, and is made again.
+    repeated: Option<Txid>,
     agreed: Option<AgreedCoins>,
 }
 
@@ -83,19 +85,16 @@ struct AgreedCoins {
 }
 
 impl EarlierAttempts {
-    fn find(synced: &SyncedState, order: UnpaidOrder, terms: &Terms) -> Result<EarlierAttempts> {
-        let orders = order.conflicting(synced, terms);
-        let payments = synced.payments_of(&orders);
+    fn find(synced: &SyncedState, order: UnpaidOrder, request: &SendRequest) -> Result<EarlierAttempts> {
+        let conflicts = Conflicts::of(synced, request, order.id());
+        let payments = synced.payments_of(&conflicts.orders());
 
-        let repeated = order.earlier().map(|id| synced.book().order(id)).transpose()?;
-        let agreed = repeated.filter(|_| order.coin_choice() == CoinChoice::AsBefore).and_then(|repeated| {
-            Some(AgreedCoins { order: repeated.reference(), agreement: synced.book().agreement(repeated)? })
+        let earlier = order.earlier().map(|id| synced.book().order(id)).transpose()?;
+        let repeated = earlier.and_then(|earlier| earlier.payments().next_back()).map(|attempt| attempt.txid);
+        let agreed = earlier.filter(|_| order.coin_choice() == CoinChoice::AsBefore).and_then(|earlier| {
+            Some(AgreedCoins { order: earlier.reference(), agreement: synced.book().agreement(earlier)? })
         });
-        Ok(EarlierAttempts { orders, payments, agreed })
-    }
-
-    fn newest(&self) -> Option<Txid> {
-        self.payments.last().copied()
+        Ok(EarlierAttempts { conflicts, payments, repeated, agreed })
     }
 }
 
@@ -131,7 +130,7 @@ fn choose_coins(
     let OnlineWallet { wallet, nodes } = &mut session.online;
     let synced = &session.synced;
 
-    let earlier_change = earlier.newest().and_then(|txid| change_of_draft(wallet, synced, &txid));
+    let earlier_change = earlier.repeated.and_then(|txid| change_of_draft(wallet, synced, &txid));
     let target = Request {
         recipients: instruction.request.terms.recipients.clone(),
         rate: pricing.usual().rate,
@@ -149,7 +148,7 @@ fn choose_coins(
     let mut planner = Planner { synced, ledger: wallet.ledger(), nodes, pricing };
     let planned = match &earlier.agreed {
         Some(agreed) => planner.plan_within(agreed.order, &agreed.agreement, target, &spendable.coins),
-        None => planner.plan_conflicting(&earlier.orders, target, &spendable.coins),
+        None => planner.plan_conflicting(&earlier.conflicts, target, &spendable.coins),
     };
     Ok(planned.map_err(|error| error.with_withheld(spendable.withheld))?)
 }

@@ -22,11 +22,13 @@ pub(super) struct Summary<'a> {
     pub left: &'a [WithheldSum],
     /// The earlier transaction whose place this one takes.
     pub repeats: Option<Txid>,
+    /// If it repeats none: a cancelled payment to one of its recipients, which it conflicts with.
+    pub corrects: Option<Txid>,
 }
 
 impl Summary<'_> {
     pub fn text(&self, session: &Session<'_>) -> String {
-        let Summary { payees, priced: PricedPayment { payment, price }, spendable, left, repeats } = *self;
+        let Summary { payees, priced: PricedPayment { payment, price }, spendable, left, repeats, corrects } = *self;
         let wallet = &session.online.wallet;
         let names = session.context.readable_names();
 
@@ -42,9 +44,12 @@ impl Summary<'_> {
             lines.push("The change goes to this wallet: under the policy it would have to wait again.".to_owned());
         }
         lines.extend(left.iter().map(left_line));
-        match repeats {
-            Some(txid) => lines.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
-            None => lines.extend(reused(wallet, &session.synced, &names, payees)),
+        match (repeats, corrects) {
+            (Some(txid), _) => lines.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
+            (None, Some(txid)) => {
+                lines.push(format!("This takes the place of your cancelled payment {txid}: only one of them can confirm."));
+            }
+            (None, None) => lines.extend(reused(wallet, &session.synced, &names, payees)),
         }
         lines.join("\n")
     }
