@@ -102,11 +102,11 @@ impl Pricing {
             }
             FeeChoice::WithinBlocks(blocks) => blocks,
         };
-        if let Some(client) = nodes.light_client() {
-            return Ok(Pricing::flat(client.min_fee_rate(), RateSource::Peers));
+        let minimum = minimum_rate(nodes)?;
+        if nodes.light_client().is_some() {
+            return Ok(Pricing::flat(minimum, RateSource::Peers));
         }
 
-        let minimum = nodes.ask(|node| node.mempool_info())?.mempoolminfee;
         let forecast = nodes.ask(|node| node.fee_forecast(blocks))?;
         let usual = match forecast.usual.feerate {
             None if forecast.larger.is_empty() => Pricing::flat(minimum, RateSource::Minimum),
@@ -364,6 +364,14 @@ pub fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Resu
     match planned {
         Err(error) if error.lacks_funds() => next(),
         planned => planned,
+    }
+}
+
+/// The lowest rate that the node or the peers accept now.
+pub fn minimum_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
+    match nodes.light_client() {
+        Some(client) => Ok(client.min_fee_rate()),
+        None => Ok(nodes.ask(|node| node.mempool_info())?.mempoolminfee),
     }
 }
 

@@ -8,9 +8,6 @@
 //!
 //! Only the wallet file has `--coins` and `--max-fee`, so a restored wallet lacks them. An order that begins with
 //! `broadcast` has no agreement: its `retry` pays the same amounts with any coins of the same source.
-//!
-//! `View`, `SendRequest` and `OrderError` are public types whose fields and variants programs may list. So `Agreement`,
-//! `BlindSpot` and `Circumstances` are types of their own.
 
 use std::collections::BTreeSet;
 

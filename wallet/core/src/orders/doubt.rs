@@ -10,6 +10,7 @@
 //!
 //! A doubt ends:
 //! - when `send` or `retry` reports the order, and exits with 0 or reaches its `--timeout`;
+//! - when a `bump` or `cancel` reports that it has made the order's removed payment again;
 //! - when the owner cancels or abandons the order, or uses `--again` once it is paid;
 //! - after Ctrl-C or SIGTERM in a wait that has printed the txid: when a `bump` or `speed-up` of the order or of a
 //!   descendant exits with 0. A dry run or a draft does not count, and the orders that it drops stay in doubt.

@@ -50,6 +50,8 @@ pub enum Event {
     /// `send` or `retry` has printed this order as its result.
     /// See also [`Review::higher_fee_ends_doubt`](super::Review::higher_fee_ends_doubt).
     ResultPrinted(OrderId),
+    /// A command has made this [removed](Circumstances::to_pay_again) payment again, or has warned that it could not.
+    RemovalHandled(Txid),
     /// The owner cancels an order without a transaction, because it has no coins to pay back.
     Cancel(OrderId),
     Abandon(OrderId),
@@ -99,13 +101,14 @@ pub struct Signed {
 
 /// What the book keeps about a new attempt, and cannot read from its transaction.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Circumstances {
     pub coins: CoinChoice,
     /// For a new order: the wallet's transactions that are not final, as far as they may pay its recipients.
     pub earlier_payments: Vec<Txid>,
     /// A new [limit on the fee](Order::max_fee), if the owner has named one for the order.
     pub max_fee: Option<Amount>,
+    /// The payments that a replacement removes, and that its command makes again. Until it has, their loss is news.
+    pub to_pay_again: Vec<Txid>,
 }
 
 /// How the coins of an attempt were chosen.
@@ -151,8 +154,8 @@ pub struct Sending {
     pub txid: Txid,
     stage_if_refused: Stage,
     displaced: Vec<Order>,
-    /// Attempts of other orders that were lost before this one was signed. Its command does not name them.
-    lost_before: Vec<Txid>,
+    /// Lost attempts of other orders that its command has not warned about.
+    untold: Vec<Txid>,
     /// Its own order and those that it drops, as they were before.
     changed: Vec<Order>,
 }
@@ -185,7 +188,7 @@ impl Sending {
             txid,
             stage_if_refused: Stage::Unanswered,
             displaced: Vec::new(),
-            lost_before: Vec::new(),
+            untold: Vec::new(),
             changed: Vec::new(),
         }
     }
@@ -207,6 +210,7 @@ impl Book {
             Event::LookEnded => self.tidy(view),
             Event::Answered(sending, answer) => self.note_answer(view, sending, answer),
             Event::ResultPrinted(order) => self.note_result_printed(view, order),
+            Event::RemovalHandled(txid) => self.set_stage(&txid, Stage::Gone),
             Event::Cancel(order) => self.order_mut(order)?.stop_sending(),
             Event::Abandon(order) => self.abandon(view, order)?,
             Event::Import { transaction, terms, time, answer } => self.import(view, transaction, terms, time, answer),
@@ -285,9 +289,9 @@ impl Book {
             order.other_payments.extend(review.independent_substitutes(&order));
         }
 
-        let lost_before = review.untold_losses_beside(order.id);
+        let untold = [review.untold_losses_beside(order.id), circumstances.to_pay_again.clone()].concat();
         let stage_if_refused = order.push_attempt(&signed);
-        let mut sending = Sending { stage_if_refused, lost_before, ..Sending::again(txid) };
+        let mut sending = Sending { stage_if_refused, untold, ..Sending::again(txid) };
         sending.changed.extend(self.order(order.id).cloned());
 
         match &signed.command {
@@ -407,7 +411,7 @@ impl Book {
     fn note_answer(&mut self, view: &mut View, sending: Sending, answer: Answer) {
         let txid = sending.txid;
         match answer {
-            Answer::Accepted => return self.note_accepted(view, txid, &sending.lost_before),
+            Answer::Accepted => return self.note_accepted(view, txid, &sending.untold),
             // Unless an earlier command has sent the same transaction.
             Answer::NeverLeft if sending.stage_if_refused == Stage::Refused => {
                 return self.orders.retain(|order| order.attempt(&txid).is_none());
@@ -444,7 +448,7 @@ impl Book {
     }
 
     /// The owner knows what the new attempt replaces, so no later look reports it. What was gone before is still news.
-    fn note_accepted(&mut self, view: &mut View, txid: Txid, lost_before: &[Txid]) {
+    fn note_accepted(&mut self, view: &mut View, txid: Txid, untold: &[Txid]) {
         let before = self.review(view);
         let news = before.news();
         let parents = self.graph.inputs(&txid).map(|coin| coin.txid);
@@ -456,7 +460,7 @@ impl Book {
             attempt.is_expected()
                 && after.fate(attempt.txid) == Fate::Blocked { by: Some(txid) }
                 && !news.contains(&StatusChange::Gone(attempt.txid))
-                && !lost_before.contains(&attempt.txid)
+                && !untold.contains(&attempt.txid)
         };
         let replaced: Vec<Txid> = self.attempts().filter(is_replaced).map(|attempt| attempt.txid).collect();
 

@@ -22,6 +22,7 @@
 //! | `substitutes.rs` | has the owner paid in another way? |
 //! | `holds.rs` | has a co-signer or a copy of the wallet cancelled or paid it? |
 //! | `remakes.rs` | which cancelled payments does a new one replace, and which may confirm beside it? |
+//! | `removals.rs` | which later payments does a `bump` or `cancel` make again? |
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
@@ -39,6 +40,7 @@ mod receipts;
 mod reference;
 mod related;
 mod remakes;
+mod removals;
 mod review;
 mod substitutes;
 mod terms;

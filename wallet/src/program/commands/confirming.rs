@@ -14,6 +14,7 @@ use super::paying::{Sent, Session};
 use super::reporting::EarlyReport;
 use super::{Printed, Reported, sent_in, to_json};
 use crate::files::waiter::Waiter;
+use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, confirmations};
 use crate::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use crate::payments::{LockedState, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history};
@@ -203,6 +204,9 @@ fn look(
         Some(Receipt { status: Status::Paid | Status::Settled, txid, .. }) => txid,
         Some(Receipt { status: Status::Pending | Status::Unsent, txid, .. }) => return Ok(Progress::Unconfirmed(txid)),
         Some(Receipt { status: Status::Unknown, .. }) => return Err(unknown(BlindSpot::Policies)),
+        Some(Receipt { status: Status::Blocked, order: Some(id), .. }) if may_be_remade(wallet, synced, id) => {
+            return Ok(Progress::Unconfirmed(last));
+        }
         Some(Receipt { status, .. }) if status.is_stopped() || !synced.snapshot.is_behind => return Err(lost(status)),
         Some(_) => return Ok(Progress::Unconfirmed(last)),
     };
@@ -214,6 +218,18 @@ fn look(
     let miner = nodes.ask(|node| node.block(&node.block_hash(height)?)).ok().and_then(|block| block.miner);
     let confirmations = confirmations(Some(height), synced.snapshot.height);
     Ok(Progress::Confirmed(Confirmed { txid, height, confirmations, miner }))
+}
+
+/// A `bump` or `cancel` removes a later payment a moment before it makes that payment again. It holds the wallet's lock
+/// in between.
+fn may_be_remade(wallet: &mut Wallet, synced: &SyncedState, id: OrderId) -> bool {
+    if let Err(FileError::Locked { .. }) = wallet.file.try_lock() {
+        return true;
+    }
+
+    let _ = wallet.file.refresh();
+    let newest = wallet.file.state().book.order(id).ok().and_then(|order| order.attempts().last());
+    newest.is_some_and(|attempt| synced.book().order_with(&attempt.txid).is_none())
 }
 
 fn receipt(synced: &SyncedState, order: OrderRef) -> Option<Receipt> {

@@ -10,7 +10,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
 
-use super::paying::warn_of_drops;
+use super::removed::warn_of_drops;
 use super::warnings::NewTransaction;
 use crate::orders::{Answer, Command, Fate};
 use crate::payments::removal::Removal;
@@ -85,7 +85,7 @@ fn send_own(
     let terms = online.wallet.terms_of(transaction);
     let command = Command::Broadcast { terms: terms.clone(), displaces };
     let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    warn_of_drops(context, synced, &removal, &replaced)?;
+    warn_of_drops(context, synced, &removal, &replaced, &[]);
 
     // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
     let new = NewTransaction { order: Some(outgoing.order), terms: &terms, coins: &Vec::from_iter(coins) };

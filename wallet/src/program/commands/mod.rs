@@ -26,6 +26,7 @@ pub mod partial;
 mod paying;
 pub mod phrase;
 pub mod policy;
+mod removed;
 mod reporting;
 pub mod send;
 pub mod swap;

@@ -14,20 +14,21 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 
+use super::removed::{Remake, summary_of_removal, warn_of_drops};
 use super::warnings::NewTransaction;
 use super::{Printed, Reported, sent_in};
+use crate::files::waiter::Waiter;
 use crate::ledger::{ChangeSet, Label, OwnedCoin};
-use crate::orders::{Circumstances, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
+use crate::orders::{Book, Circumstances, Command, Order, OrderError, OrderId, Receipt, Signed, Status};
 use crate::payments::partial::PartialTransaction;
 use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
-use crate::payments::removal::{Payer, Removal, Removed, replaced_by};
+use crate::payments::removal::{Removal, replaced_by};
 use crate::payments::replacement::Replaceable;
 use crate::payments::{
-    LockedState, OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError, list_txids,
+    LockedState, OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError,
 };
 use crate::policies::UnixTime;
-use crate::program::advice::advice_text;
 use crate::program::flow::{Flow, Row};
 use crate::program::options::Consent;
 use crate::program::saved_output::BEFORE_UNSENT;
@@ -139,10 +140,18 @@ impl<'a> Session<'a> {
         Ok(Session { context, online, synced, consent })
     }
 
+    /// The orders in doubt. The owner has no reason to doubt an order that goes well while another command waits for it.
+    pub fn doubts_in(&self, book: &Book) -> Vec<OrderId> {
+        let synced = &self.synced;
+        let has_setback = |id| synced.book().order(id).is_ok_and(|order| synced.review().status(order).is_setback());
+        let is_awaited = |id| Waiter::is_alive(&self.online.wallet.file.path, synced.book().reference(id));
+        book.doubts().into_iter().filter(|id| !is_awaited(*id) || has_setback(*id)).collect()
+    }
+
     /// Signs a transaction and adds it to its order, both in memory. It stays unsigned if this wallet only watches,
     /// or if others must sign too.
     pub fn sign(&mut self, draft: Draft) -> Result<SignedPayment> {
-        let Draft { payment, left, missing, mut summary, question, replaces, .. } = draft;
+        let Draft { payment, left, missing, mut summary, mut circumstances, question, replaces, .. } = draft;
         let account = &self.online.wallet.account;
         let genesis = self.online.wallet.params.genesis_hash();
 
@@ -157,30 +166,42 @@ impl<'a> Session<'a> {
         let coins = payment.spent.iter().map(|coin| coin.outpoint).collect();
         let replaced = replaces.map_or_else(|| replaced_by(&self.synced, &coins), |old| vec![old]);
         let removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
+        let remakes = if signed { self.remakes_after(&draft.command, &removal) } else { Vec::new() };
+        circumstances.to_pay_again = remakes.iter().map(|remake| remake.removed.txid).collect();
 
         let is_from_send = matches!(draft.command, Command::Begin { .. } | Command::Retry { .. });
         let attempt = Signed::new(draft.command, transaction.clone(), UnixTime::now(), self.synced.snapshot.height);
         let attempt = Signed { fee: payment.fee, max_to: payment.max_to, is_draft: !signed, ..attempt };
-        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, draft.circumstances)?;
+        let mut outgoing = self.synced.prepare(&mut self.online, &payment.spent, attempt, circumstances)?;
         outgoing.notes.merge(draft.notes);
         outgoing.notes.transaction_labels.extend(draft.label.map(|label| (txid, Some(label))));
         for (index, label) in draft.output_labels {
             outgoing.notes.coin_labels.insert(OutPoint { txid, index }, Some(label));
         }
 
-        warn_of_drops(self.context, &self.synced, &removal, &replaced)?;
+        warn_of_drops(self.context, &self.synced, &removal, &replaced, &remakes);
+        summary.push_str(&summary_of_removal(&removal, &remakes));
         let drops = removal.payments();
-        summary.extend(drops.iter().map(|txid| format!("\nThis also removes the payment {txid}.")));
 
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
         let mut result =
-            Sent { left, replaces, drops, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
+            Sent { left, replaces, drops, remakes, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
         if is_from_send {
             self.show_warnings(self.warnings(outgoing.order, &Vec::from_iter(coins), &result.drops)?, &mut result);
         }
         Ok(SignedPayment { outgoing, result, partial, question, earlier: replaces.or(draft.earlier), removal })
+    }
+
+    /// Only `bump` and `cancel` make removed payments again, and not in a dry run.
+    fn remakes_after(&self, command: &Command, removal: &Removal) -> Vec<Remake> {
+        match command {
+            Command::Bump(order) | Command::Cancel(order) if !self.consent.dry_run => {
+                Remake::find(&self.synced, removal, *order, &self.doubts_in(self.synced.book()))
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// The warnings about the new attempt of an order, which spends these coins and `drops` other payments.
@@ -271,41 +292,6 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Warns about each payment that a replacement removes.
-pub(super) fn warn_of_drops(
-    context: &Context,
-    synced: &SyncedState,
-    removal: &Removal,
-    replaced: &[Txid],
-) -> Result<()> {
-    let old = list_txids(replaced);
-
-    for Removed { txid, payer, is_descendant } in removal.transactions.iter().rev() {
-        let reason = match is_descendant {
-            true => format!("spends from {old} and disappears with it"),
-            false => format!("cannot confirm together with the replacement of {old}"),
-        };
-        context.notices.warning(match payer {
-            None => continue,
-            Some(Payer::Order(id)) => {
-                let order = synced.book().order(*id)?;
-                let next_step = match order.is_cancelled() {
-                    true => format!("That leaves order {id} cancelled"),
-                    false => advice_text(synced.advice(&synced.review(), order), &context.command()),
-                };
-                format!("your payment {txid} {reason}. {next_step}")
-            }
-            Some(Payer::OtherCopy) => format!(
-                "the payment {txid} of another copy of this wallet {reason}. Only that copy can retry it safely"
-            ),
-            Some(Payer::Stranger) => {
-                format!("somebody else's transaction {txid} {reason}. Only its sender can make it again")
-            }
-        });
-    }
-    Ok(())
-}
-
 /// Shows the summary and asks, unless there is nothing to ask. Afterwards the summary is empty if the owner has seen
 /// it.
 pub(super) fn agree(notices: &Notices, summary: &mut String, question: &str, consent: Consent) -> Result<()> {
@@ -379,13 +365,18 @@ pub(super) struct Sent {
     fee: Amount,
     size: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
-    replaces: Option<Txid>,
+    pub replaces: Option<Txid>,
     /// What a payment of everything (`max`) has left in the wallet.
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<Amount>,
-    /// Payments to others that disappear together with the replaced one.
+    /// Payments to others that disappear together with the replaced one, and are not made again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     drops: Vec<Txid>,
+    /// The removed payments that the command has yet to make again.
+    #[serde(skip)]
+    pub remakes: Vec<Remake>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remade: Vec<Remade>,
     /// The orders of ancestors whose wait was interrupted. This result ends their doubt.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     sped_up: Vec<SpedUp>,
@@ -423,6 +414,32 @@ struct SpedUp {
     txid: Txid,
 }
 
+/// The new transaction of an order whose payment was removed.
+#[derive(Serialize)]
+struct Remade {
+    order: OrderId,
+    txid: Txid,
+    fee: Amount,
+    replaces: Txid,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    answer: Option<&'static str>,
+    #[serde(skip)]
+    doubt: Option<WalletError>,
+    #[serde(skip)]
+    is_awaited: bool,
+}
+
+impl Remade {
+    fn ends_doubt(&self) -> bool {
+        self.doubt.is_none() && !self.is_awaited
+    }
+
+    fn line(&self) -> String {
+        let how = if self.doubt.is_some() { "perhaps sent" } else { "sent" };
+        format!("Order {} is made again, and {how} as {}.\n", self.order, self.txid)
+    }
+}
+
 fn is_true(value: &bool) -> bool {
     *value
 }
@@ -446,10 +463,21 @@ impl Sent {
         Sent { answer: doubt.is_some().then_some("unknown"), doubt, ..self }
     }
 
+    /// Moves a removed payment from `drops` to `remade`.
+    pub fn add_remade(&mut self, remake: &Remake, new: Sent) {
+        let Remake { order, removed, is_awaited, .. } = *remake;
+        let Sent { txid, fee, answer, doubt, .. } = new;
+
+        self.drops.retain(|dropped| *dropped != removed.txid);
+        self.remade.push(Remade { order, txid, fee, replaces: removed.txid, answer, doubt, is_awaited });
+    }
+
     pub fn print(self, context: &Context) -> Printed {
         let done = sent_in(Some(self.txid).filter(|_| self.hex.is_none() && self.doubt.is_none()));
         let printed = Printed { done, ..Printed::new(context, &self, self.text(context)) };
-        printed.but(self.doubt.map(Into::into))
+
+        let doubt = self.doubt.or_else(|| self.remade.into_iter().find_map(|remade| remade.doubt));
+        printed.but(doubt.map(Into::into))
     }
 
     /// The result of a `send` or `retry`. Unless it leaves a doubt, the next equal `send` is a new payment.
@@ -477,9 +505,12 @@ impl Sent {
         self.print_and_end_doubt(session, named)
     }
 
-    fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
+    /// The result ends the doubt of this order, and of those that it names as sped up or made again.
+    pub fn print_and_end_doubt(self, session: Session<'_>, order: Option<OrderId>) -> Printed {
         let Session { context, online, synced, consent } = session;
-        let orders: Vec<OrderId> = order.into_iter().chain(self.sped_up.iter().map(|parent| parent.order)).collect();
+        let sped_up = self.sped_up.iter().map(|parent| parent.order);
+        let remade = self.remade.iter().filter(|remade| remade.ends_doubt()).map(|remade| remade.order);
+        let orders: Vec<OrderId> = order.into_iter().chain(sped_up).chain(remade).collect();
         let ends_doubts = !orders.is_empty() && self.doubt.is_none() && !consent.dry_run;
 
         let notices = context.notices.clone();
@@ -523,8 +554,8 @@ impl Sent {
                 };
                 let sped_up =
                     |SpedUp { order, txid }: &SpedUp| format!("Order {order} is sent as {txid}, and is sped up too.\n");
-                let ancestors: String = self.sped_up.iter().map(sped_up).collect();
-                format!("{}\n{ancestors}{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
+                let others: String = self.sped_up.iter().map(sped_up).chain(self.remade.iter().map(Remade::line)).collect();
+                format!("{}\n{others}{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
             }
         }
     }

@@ -6,6 +6,7 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 
+use super::remake::remake_removed;
 use super::{FeeBumpArgs, urgent_pricing};
 use crate::ledger::saturating_sum;
 use crate::orders::{Command, OrderId};
@@ -44,7 +45,7 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
     let unsigned = raise_fee(&mut session, order, original, args)?;
 
-    // 3. Sign, and warn about later payments that spend the original's change and disappear with it. The replacement
+    // 3. Sign, and name the later payments that spend the original's change and disappear with it. The replacement
     // stays in memory unless the owner agrees, or has passed `--yes`.
     let signed = session.sign(unsigned)?;
     if args.keep_descendants
@@ -62,7 +63,10 @@ pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     let stored = session.store(approved)?;
 
     // 5. Broadcast it, and record the node's answer or its lack.
-    let sent = session.broadcast(stored)?;
+    let mut sent = session.broadcast(stored)?;
+
+    // 6. Make those later payments again, from the change of the replacement.
+    remake_removed(&mut session, &mut sent);
 
     Ok(sent.report_higher_fee(txid, session))
 }

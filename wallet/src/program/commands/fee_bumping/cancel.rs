@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use tally_primitives::hash::Txid;
 
+use super::remake::remake_removed;
 use super::{FeeBumpArgs, added_coins, urgent_pricing};
 use crate::ledger::spends;
 use crate::orders::{Command, Event, Order, OrderId, Receipt, Status};
@@ -15,7 +16,8 @@ use crate::payments::unconfirmed::{SpedUpPayment, WaitingPayment, sped_up_by};
 use crate::payments::{OrderHandling, SyncOptions, SyncedState, Wallet};
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::commands::Printed;
-use crate::program::commands::paying::{Draft, Sent, Session, fee_line, warn_of_drops};
+use crate::program::commands::paying::{Draft, Sent, Session, fee_line};
+use crate::program::commands::removed::warn_of_drops;
 use crate::program::options::FeeOptions;
 use crate::program::outbid::warn_if_held_back;
 use crate::program::{Context, ProgramError, Result, prompt};
@@ -51,7 +53,9 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
     let original = Replaceable::new(&mut session.online, &session.synced, payment)?;
 
     let unsigned = pay_back(&mut session, order, original, &args.paying.fee)?;
-    Ok(session.sign_and_send(unsigned)?.print(context))
+    let mut sent = session.sign_and_send(unsigned)?;
+    remake_removed(&mut session, &mut sent);
+    Ok(sent.print_and_end_doubt(session, None))
 }
 
 enum CancelStep {
@@ -162,7 +166,7 @@ fn stop_sending(session: &mut Session<'_>, id: OrderId, txid: Txid) -> Result<Pr
     let absent: Vec<Txid> = payments.filter(|txid| !synced.view().has(txid)).collect();
     let removal = Removal::find(online, synced, &absent, &BTreeSet::new())?;
     let drops = removal.payments();
-    warn_of_drops(context, synced, &removal, &[txid])?;
+    warn_of_drops(context, synced, &removal, &[txid], &[]);
 
     if !synced.book().order(id)?.is_cancelled() && !consent.dry_run {
         let question =

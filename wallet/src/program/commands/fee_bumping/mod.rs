@@ -5,12 +5,14 @@
 //! | `bump.rs` | replaces it, and pays the same recipients (RBF) |
 //! | `cancel.rs` | replaces it, and pays the coins back (RBF) |
 //! | `speed_up.rs` | spends one of its outputs, and pays the fee for both (CPFP) |
+//! | `remake.rs` | takes the place of a later payment that `bump` or `cancel` has removed |
 //!
 //! If a block confirms the payment while the question is open, a command stores nothing and exits with 1. If the block
 //! comes just after that, the node refuses the replacement: the exit code is 4, and the orders stay as they were.
 
 pub mod bump;
 pub mod cancel;
+mod remake;
 pub mod speed_up;
 
 use clap::Args;

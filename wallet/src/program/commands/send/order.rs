@@ -4,11 +4,10 @@
 use tally_primitives::units::Amount;
 
 use super::Instruction;
-use crate::files::waiter::Waiter;
 use crate::orders::{
     Caller, Circumstances, CoinChoice, Command, Intent, OrderError, OrderId, Receipt, SendRequest, Step,
 };
-use crate::payments::{SyncedState, Wallet, WalletError};
+use crate::payments::WalletError;
 use crate::program::commands::paying::Session;
 use crate::program::{Result, prompt};
 
@@ -54,10 +53,7 @@ impl UnpaidOrder {
     }
 
     pub fn circumstances(self, max_fee: Option<Amount>) -> Circumstances {
-        let mut circumstances = Circumstances::default();
-        circumstances.coins = self.coin_choice();
-        circumstances.max_fee = max_fee;
-        circumstances
+        Circumstances { coins: self.coin_choice(), max_fee, ..Circumstances::default() }
     }
 
     pub fn command(self, request: SendRequest) -> Command {
@@ -131,15 +127,7 @@ impl Twin {
 pub(super) fn caller_of(session: &Session<'_>) -> Caller {
     let wallet = &session.online.wallet;
     let can_be_asked = !session.consent.yes && !session.consent.dry_run && wallet.account.can_sign();
-    Caller { doubts: doubts_of_owner(wallet, &session.synced), can_be_asked, pays_anyway: false }
-}
-
-/// The owner has no reason to doubt an order that goes well while another command waits for it.
-fn doubts_of_owner(wallet: &Wallet, synced: &SyncedState) -> Vec<OrderId> {
-    let has_setback = |id| synced.book().order(id).is_ok_and(|order| synced.review().status(order).is_setback());
-    let is_doubted =
-        |id: &OrderId| !Waiter::is_alive(&wallet.file.path, synced.book().reference(*id)) || has_setback(*id);
-    synced.earlier_book().doubts().into_iter().filter(is_doubted).collect()
+    Caller { doubts: session.doubts_in(session.synced.earlier_book()), can_be_asked, pays_anyway: false }
 }
 
 /// Asks before it pays an order that the owner may have paid in another way.

@@ -9,9 +9,9 @@ use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
 use super::selection::select_coins;
 use crate::orders::{Caller, CoinChoice, OrderError, OrderId, OrderRef, Recipient, Status, Step};
 use crate::payments::{SyncedState, Wallet, WalletError};
-use crate::program::commands::paying::Session;
+use crate::program::commands::paying::{Draft, Session};
 use crate::program::commands::{Printed, confirming};
-use crate::program::options::{Paying, pasted};
+use crate::program::options::{FeeOptions, Paying, pasted};
 use crate::program::recipients::Payee;
 use crate::program::wait::WaitArgs;
 use crate::program::{Context, ProgramError, Result};
@@ -54,18 +54,36 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
         return confirming::report_earlier(session, &receipt, args.wait);
     }
 
-    let max_fee = args.paying.fee.max_fee.or(synced.book().order(id)?.max_fee());
-    let instruction = instruction_of(&session.online.wallet, synced, id)?;
+    let draft = plan_attempt(&mut session, id, &args.paying.fee)?;
+    let sent = session.sign_and_send(draft)?;
+    Ok(confirming::report(session, sent, args.wait))
+}
+
+/// The transaction that `retry --yes` would sign for an order. `None` if the order needs none.
+pub(in crate::program::commands) fn plan_without_asking(
+    session: &mut Session<'_>,
+    id: OrderId,
+    fee: &FeeOptions,
+) -> Result<Option<Draft>> {
+    let caller = Caller::default();
+    match ask_about_substitute(session, &caller, session.synced.review().retry(id, &caller))? {
+        Step::Sign(_) => plan_attempt(session, id, fee).map(Some),
+        Step::Report(_) | Step::Begin { .. } => Ok(None),
+    }
+}
+
+/// Plans the next attempt of an order, within what its owner has agreed to.
+fn plan_attempt(session: &mut Session<'_>, id: OrderId, fee: &FeeOptions) -> Result<Draft> {
+    let max_fee = fee.max_fee.or(session.synced.book().order(id)?.max_fee());
+    let instruction = instruction_of(&session.online.wallet, &session.synced, id)?;
     let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
-    let draft = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+    let draft = select_coins(session, instruction, order, fee)?;
 
     // The order's limit does not replace the usual ones: it was meant for the fees of that time.
     if let Some(limit) = max_fee.filter(|limit| draft.payment.fee > *limit) {
         return Err(WalletError::FeeAboveOrderLimit { order: id, fee: draft.payment.fee, limit }.into());
     }
-
-    let sent = session.sign_and_send(draft)?;
-    Ok(confirming::report(session, sent, args.wait))
+    Ok(draft)
 }
 
 /// What the owner has said when they made this order.
