@@ -375,6 +375,8 @@ pub enum ContractError {
     /// The time locks would let the partner take both payments.
     #[error("the time locks leave too little time: {problem}")]
     TooLittleTime { problem: String },
+    #[error("this offer would lock your coins for more than two years, so nothing was accepted: {risk}")]
+    LockTooLong { risk: String },
     #[error("the partner's acceptance is missing: pass it to `wallet swap begin`")]
     NotAccepted,
 

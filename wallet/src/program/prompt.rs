@@ -245,10 +245,10 @@ pub fn ask_either(question: &str, words: [&'static str; 2]) -> Result<&'static s
     Err(ProgramError::Usage { problem: format!("nothing was sent: answer {}", words.join(" or ")) })
 }
 
-/// Shows the risks and asks whether to continue. Scripts continue without a question: the warnings are in their log.
+/// Shows the risks and asks whether to continue.
 pub fn accept_risks(notices: &Notices, risks: &[String], yes: bool, undone: &'static str) -> Result<(), ProgramError> {
     risks.iter().for_each(|risk| notices.warning(risk));
-    agree("Continue anyway?", risks.is_empty() || yes || !is_interactive(), undone)
+    agree("Continue anyway?", risks.is_empty() || yes, undone)
 }
 
 /// Whether somebody can answer: both the question and the answer need a terminal.

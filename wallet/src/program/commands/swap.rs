@@ -240,7 +240,13 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     if offer.second.genesis != give.wallet.params.genesis_hash() {
         return mismatch("second network");
     }
-    check_time(&offer, &bare_chain(get)?, &bare_chain(give)?)?;
+    let own_chain = bare_chain(give)?;
+    check_time(&offer, &bare_chain(get)?, &own_chain)?;
+    // The partner has chosen this lock, so `--yes` is no consent to it.
+    if let Some(risk) = give.long_lock(offer.second.amount, offer.second.refund_height, own_chain.view.tip) {
+        return Err(ContractError::LockTooLong { risk }.into());
+    }
+
     let place = (options.state.as_path(), options.confirmations);
     let mut state = new_state(Role::Responder, &wallets, place, offer.clone(), None);
     context.notices.say(terms(&state, wallets.each_ref()));
