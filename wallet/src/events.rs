@@ -44,7 +44,7 @@ pub enum WalletEvent {
     Progress(ProgressEvent),
     /// A payment into a contract will wait for a stranger's transaction.
     FundingHeldBack(HeldBack),
-    /// This address was given out before, because a restored wallet would not find a new one.
+    /// This address was given out before, because another copy of the wallet would not notice a payment to a new one.
     AddressReused,
     /// An earlier version has labelled the address that it showed to all payers. This lasts until the address is paid,
     /// or the owner labels another one.

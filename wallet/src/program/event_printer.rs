@@ -13,7 +13,7 @@ use crate::events::{
     Absence, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
     ProgressEvent, SourceEvent, WalletEvent,
 };
-use crate::ledger::GAP_LIMIT;
+use crate::ledger::{GAP_LIMIT, RESTORE_GAP};
 use crate::orders::BlindSpot;
 use crate::payments::{POLICY_GAP, list_txids};
 
@@ -60,7 +60,7 @@ impl EventPrinter {
             )),
             WalletEvent::AddressReused => self.notices.warning(format_args!(
                 "this address was given out before. A new one would come after {GAP_LIMIT} unused addresses, where a \
-                 wallet restored from the recovery phrase does not look; `{} address --new` shows one anyway",
+                 watch-only wallet or another copy does not look; `{} address --new` shows one anyway",
                 self.command
             )),
             WalletEvent::AddressNotSaved(error) => self.notices.warning(format_args!(
@@ -68,7 +68,7 @@ impl EventPrinter {
                  {error}. Repeat this command before you give it out"
             )),
             WalletEvent::AddressBeyondGap => self.notices.warning(format_args!(
-                "{GAP_LIMIT} addresses before this one are unused; a wallet restored from the recovery phrase \
+                "{RESTORE_GAP} addresses before this one are unused; a wallet restored from the recovery phrase \
                  would not look this far until one of them is paid"
             )),
             WalletEvent::PolicyKeyBeyondGap { index } => self.notices.warning(format_args!(

@@ -8,7 +8,7 @@ use tally_primitives::units::{Amount, AmountParseError, FeeRate};
 use tally_process::proxy::ProxyAddress;
 use tally_wire::peer_address::PeerAddress;
 
-use crate::ledger::GAP_LIMIT;
+use crate::ledger::{GAP_LIMIT, RESTORE_GAP};
 use crate::payments::plan::{FeeLimit, SendAmount};
 use crate::payments::pricing::FeeChoice;
 
@@ -110,16 +110,32 @@ pub struct Consent {
     pub yes: bool,
 }
 
+/// The most addresses about which a node answers within seconds.
+const MAX_GAP: i64 = 100_000;
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct GapOption {
+    /// Gap limit: the search for transactions ends after this many unused addresses in a row [default: 1000]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(i64::from(GAP_LIMIT)..=MAX_GAP))]
+    gap: Option<u32>,
+}
+
+impl GapOption {
+    pub fn of_addresses(self) -> u32 {
+        self.gap.unwrap_or(RESTORE_GAP)
+    }
+
+    /// The wallet checks all these keys after every block, so only a typed gap counts for them.
+    pub fn of_policy_keys(self) -> u32 {
+        self.gap.unwrap_or_default()
+    }
+}
+
 pub(super) fn parse_send_amount(text: &str) -> Result<SendAmount, String> {
     if text.trim().eq_ignore_ascii_case("max") {
         return Ok(SendAmount::Max);
     }
     text.parse().map(SendAmount::Exactly).map_err(|error: AmountParseError| error.to_string())
-}
-
-/// Up to what a node answers within seconds.
-pub(super) fn gap_parser() -> clap::builder::RangedI64ValueParser<u32> {
-    clap::value_parser!(u32).range(i64::from(GAP_LIMIT)..=100_000)
 }
 
 /// Reads an argument that people paste, often with white space around it.

@@ -30,7 +30,7 @@ use self::package::PackageAnswer;
 use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
-pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain};
+pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
 pub use tally_wallet_core::plan::Parents;
 
 pub type Result<T, E = NodesError> = core::result::Result<T, E>;

@@ -26,7 +26,7 @@ use self::round::{Break, Round};
 use super::light::LightError;
 use super::{Nodes, NodesError, RpcNodes};
 use crate::events::{EventSink, ProgressEvent};
-use crate::keys::{Addresses, KeyPath};
+use crate::keys::{Addresses, KeyPath, Keychain};
 use crate::ledger::{ChangeSet, Covered, KnownBlock, Ledger, Rows, Snapshot};
 
 /// The limit of a node.
@@ -64,6 +64,41 @@ pub fn scan_chain(
             nodes.with_one(|node| scan(addresses, ledger, rows, scope, node, &events))
         }
     }
+}
+
+/// The first scan for keys whose used addresses are unknown. It looks beyond `gap` unused addresses, and again beyond
+/// each payment that it finds.
+pub fn scan_far(
+    addresses: &mut Addresses,
+    ledger: &mut Ledger,
+    mut rows: Rows,
+    gap: u32,
+    nodes: &mut Nodes,
+    wallet: Option<&Path>,
+) -> Result<Snapshot, NodesError> {
+    loop {
+        let known = rows;
+        let mut far = rows;
+        far.look_beyond(gap);
+
+        let snapshot = scan_chain(addresses, ledger, far, Scope::Coins, nodes, wallet)?;
+        rows.raise(&snapshot.changes.rows);
+        if rows == known {
+            stop_watching_far(ledger, &rows, nodes)?;
+            return Ok(snapshot);
+        }
+    }
+}
+
+/// Otherwise every later scan would ask about all the unused addresses again.
+fn stop_watching_far(ledger: &mut Ledger, rows: &Rows, nodes: &mut Nodes) -> Result<(), NodesError> {
+    for keychain in Keychain::ALL {
+        ledger.covered[keychain] = ledger.covered[keychain].min(rows[keychain].horizon());
+    }
+    if let Some(client) = nodes.light_client() {
+        client.stop_watching_far(rows)?;
+    }
+    Ok(())
 }
 
 fn scan(

@@ -141,7 +141,8 @@ impl<'a> Wallet<'a> {
 
     /// Makes a wallet from a recovery phrase, without asking a node. Returns its first address.
     fn restore(&self, words: &str) -> Result<Address, Error> {
-        let arguments = ["restore", "--json", "--no-passphrase", "--words-file", "-"];
+        // Nobody has used these keys on this network, so the smallest gap is enough.
+        let arguments = ["restore", "--json", "--no-passphrase", "--gap", "20", "--words-file", "-"];
         let restored: WithAddress = self.clone().offline().ask_about(&arguments, &format!("{words}\n"))?;
         Ok(restored.address)
     }

@@ -89,6 +89,9 @@ pub struct State {
     /// How many keys for policies to look at after the last one given out, if more than usual.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub policy_gap: u32,
+    /// The gap of the first search for payments, until a node has answered it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_gap: Option<u32>,
 }
 
 /// What a wallet remembers about one network. Networks may have addresses of the same form, so that one wallet can be used on several.
@@ -174,6 +177,7 @@ impl State {
         self.policy_keys = self.policy_keys.max(changes.policy_keys);
         self.me = self.me.or(changes.me);
         self.policy_gap = self.policy_gap.max(changes.policy_gap);
+        self.first_gap = changes.first_gap.unwrap_or(self.first_gap);
 
         let has_changed = *self != before;
         self.book = book;
@@ -212,6 +216,8 @@ pub struct ChangeSet {
     pub policy_keys: u32,
     pub me: Option<u32>,
     pub policy_gap: u32,
+    /// `Some(None)` means that the first search is over.
+    pub first_gap: Option<Option<u32>>,
 }
 
 impl ChangeSet {
@@ -282,11 +288,16 @@ impl ChangeSet {
         self.policy_keys = self.policy_keys.max(other.policy_keys);
         self.me = self.me.or(other.me);
         self.policy_gap = self.policy_gap.max(other.policy_gap);
+        self.first_gap = other.first_gap.or(self.first_gap);
     }
 }
 
-/// After this many unused addresses in a row a wallet stops looking (BIP 44).
+/// After this many unused addresses in a row a sync stops looking (BIP 44).
 pub const GAP_LIMIT: u32 = 20;
+
+/// The gap of the first search of a wallet that knows only its keys. The original may have given out many addresses
+/// that nobody has paid.
+pub const RESTORE_GAP: u32 = 1000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {

@@ -17,7 +17,7 @@ use crate::files::cache::Cache;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, Addresses, KeyPath};
 use crate::ledger::{Ledger, Rows, Snapshot};
-use crate::sources::{Nodes, Scope, scan_chain};
+use crate::sources::{Nodes, Scope, scan_chain, scan_far};
 
 pub(super) use excerpt::ExcerptQuery;
 
@@ -74,8 +74,15 @@ impl ChainData {
         self.tips.remember_tip(book.highest_tip());
         self.tips.remember_ledger(&self.ledger);
 
-        let snapshot =
-            scan_chain(&mut self.addresses, &mut self.ledger, keychains, Scope::Coins, nodes, Some(&file.path))?;
+        let ChainData { addresses, ledger, .. } = self;
+        let snapshot = match file.state().first_gap {
+            None => scan_chain(addresses, ledger, keychains, Scope::Coins, nodes, Some(&file.path))?,
+            Some(gap) => {
+                let mut snapshot = scan_far(addresses, ledger, keychains, gap, nodes, Some(&file.path))?;
+                snapshot.changes.first_gap = Some(None);
+                snapshot
+            }
+        };
 
         self.tips.compare(nodes, &snapshot, Some(&self.ledger))?;
         let is_behind = self.tips.is_hidden_by_gap(&snapshot, last_seen, book) || self.tips.is_node_behind();

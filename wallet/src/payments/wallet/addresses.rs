@@ -1,6 +1,9 @@
-//! Which addresses are the wallet's, and which one comes next. A wallet that is restored from its recovery phrase stops
-//! looking after [`GAP_LIMIT`] addresses in a row that no block has paid. So the gap counts from the last *confirmed*
-//! payment: payments that were replaced or forgotten leave no trace.
+//! Which addresses are the wallet's, and which one comes next.
+//!
+//! Another copy of the wallet, such as a watch-only one, stops looking after [`GAP_LIMIT`] unused addresses in a row. So
+//! the wallet stays within that gap, unless its owner asks for a new address. A wallet that is restored from the recovery
+//! phrase looks further once: [`RESTORE_GAP`]. Both gaps count from the last *confirmed* payment, because payments that
+//! were replaced or forgotten leave no trace.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +15,7 @@ use tally_primitives::units::Amount;
 use super::Wallet;
 use crate::events::WalletEvent;
 use crate::keys::{KeyPath, Keychain, KeysError};
-use crate::ledger::{ChangeSet, GAP_LIMIT, Label, OwnedCoin, Snapshot};
+use crate::ledger::{ChangeSet, GAP_LIMIT, Label, OwnedCoin, RESTORE_GAP, Snapshot};
 use crate::orders::Terms;
 use crate::payments::Result;
 
@@ -136,8 +139,8 @@ impl Wallet {
     }
 
     /// The lock for a payment from this wallet to itself. It was never shown before. Storing the payment, or
-    /// [`Wallet::mark_given_out`], marks it as given out. If a wallet restored from the words would not look that far,
-    /// it is an older address.
+    /// [`Wallet::mark_given_out`], marks it as given out. If another copy of the wallet would not look that far, it is
+    /// an older address.
     pub fn own_lock(&mut self) -> Result<LockHash> {
         Ok(self.chain.addresses.lock(self.own_path(Keychain::Receive))?)
     }
@@ -168,7 +171,7 @@ impl Wallet {
         while self.file.state().address_labels.contains_key(&self.chain.addresses.lock(path)?) {
             path.index += 1;
         }
-        if path.index >= self.reach(Keychain::Receive) {
+        if path.index >= self.reach_of_restore(Keychain::Receive) {
             self.events.emit(WalletEvent::AddressBeyondGap);
         }
 
@@ -189,13 +192,18 @@ impl Wallet {
         if spent.iter().all(|coin| snapshot.is_safe(coin)) { self.change_lock() } else { self.own_lock() }
     }
 
-    /// The first index that a wallet restored from the words would not look at.
-    fn reach(&self, keychain: Keychain) -> u32 {
+    /// The first index that a wallet restored from the recovery phrase would not look at.
+    fn reach_of_restore(&self, keychain: Keychain) -> u32 {
         match self.chain.ledger.blocks.is_empty() {
             // Before the first look at the chain only the file knows.
-            true => self.file.state().rows[keychain].used.saturating_add(GAP_LIMIT),
-            false => self.chain.ledger.reach(keychain, GAP_LIMIT),
+            true => self.file.state().rows[keychain].used.saturating_add(RESTORE_GAP),
+            false => self.chain.ledger.reach(keychain, RESTORE_GAP),
         }
+    }
+
+    /// The first index that the later syncs of such a wallet would not look at.
+    fn reach(&self, keychain: Keychain) -> u32 {
+        self.reach_of_restore(keychain) - (RESTORE_GAP - GAP_LIMIT)
     }
 
     /// The next address for payments to itself. It is always within reach of a restored wallet, even if an unconfirmed payment uses the same address.
@@ -235,8 +243,8 @@ impl Wallet {
     /// The sum of the coins that a wallet restored from the words would not find. They lie beyond a gap that a reorganisation has opened, or on an
     /// address that was given out far ahead.
     pub fn out_of_reach(&self, snapshot: &Snapshot) -> Amount {
-        let receive = self.reach(Keychain::Receive);
-        let change = self.reach(Keychain::Change);
+        let receive = self.reach_of_restore(Keychain::Receive);
+        let change = self.reach_of_restore(Keychain::Change);
 
         let is_far = |coin: &&OwnedCoin| {
             let reach = if coin.path.keychain == Keychain::Receive { receive } else { change };

@@ -91,7 +91,7 @@ impl Wallet {
     /// Asks the nodes for the transactions and coins of the addresses that `keychains` reach. With `excerpt_for`, it
     /// fetches only enough coins for that amount, if possible.
     pub(super) fn scan(&mut self, nodes: &mut Nodes, keychains: Rows, excerpt_for: Option<Amount>) -> Result<Snapshot> {
-        if let Some(amount) = excerpt_for {
+        if let Some(amount) = excerpt_for.filter(|_| self.file.state().first_gap.is_none()) {
             let query = ExcerptQuery {
                 amount,
                 keychains,
@@ -113,21 +113,6 @@ impl Wallet {
     /// Repeats the scan within a command.
     pub(super) fn scan_again(&mut self, nodes: &mut Nodes) -> Result<Snapshot> {
         self.scan(nodes, self.file.state().rows, self.chain.excerpt_for())
-    }
-
-    /// Looks for payments beyond `gap` unused addresses, and again beyond each payment that it finds.
-    pub fn look_far(&mut self, nodes: &mut Nodes, gap: u32) -> Result<()> {
-        loop {
-            let keychains = self.file.state().rows;
-            let mut far = keychains;
-            far.look_beyond(gap);
-
-            let snapshot = self.scan(nodes, far, None)?;
-            self.file.remember(&snapshot.changes);
-            if self.file.state().rows == keychains {
-                return Ok(());
-            }
-        }
     }
 
     pub fn ledger(&self) -> &Ledger {

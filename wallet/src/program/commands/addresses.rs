@@ -90,28 +90,24 @@ pub(crate) fn show_address(context: &Context, options: &AddressArgs) -> Result<P
 /// Finds the payments of a wallet that was just made from words or a public key, also beyond `gap` unused addresses. Says whether a node
 /// answered; if none did, the next command finds them.
 pub(super) fn find_payments(context: &Context, online: &mut OnlineWallet, gap: u32) -> Result<bool> {
+    if gap > GAP_LIMIT {
+        online.wallet.file.update(&ChangeSet { first_gap: Some(Some(gap)), ..ChangeSet::default() })?;
+    }
+
     match online.sync(context.sync_options(Scope::Coins)) {
         Err(WalletError::Nodes(error)) if error.is_unreachable() => {
             context.notices.warning(
                 "no node can be reached, so the transactions and the used addresses of this wallet are not known: run `wallet balance` when one can",
             );
-            if gap > GAP_LIMIT {
-                context.notices.warning(format_args!(
-                    "without a node, transactions beyond {gap} unused addresses cannot be found"
-                ));
-            }
             return Ok(false);
         }
         result => drop(result?),
     }
-    if gap > GAP_LIMIT {
-        online.wallet.look_far(&mut online.nodes, gap)?;
-    }
+
     let rows = &online.wallet.file.state().rows;
     if rows.receive.used == 0 && rows.change.used == 0 {
         context.notices.note(
-            "no payment to this wallet was found. If there should be one: does the recovery phrase have a BIP 39 passphrase (--extension), is it the right network, \
-             and were many addresses given out that nobody has paid (`--gap 1000` looks beyond them)?",
+            "no payment to this wallet was found. If there should be one: does the recovery phrase have a BIP 39 passphrase (--extension), and is it the right network?",
         );
     }
     Ok(true)

@@ -16,7 +16,7 @@ use super::paying::Session;
 use super::policy::{ListedPolicy, holdings};
 use super::sweep::{Batch, SweepError, sign_what_fits};
 use super::{Printed, look};
-use crate::ledger::{Balance, ChangeSet, CoinStatus, GAP_LIMIT, Label, OwnedCoin, Snapshot, confirmations, sum};
+use crate::ledger::{Balance, ChangeSet, CoinStatus, Label, OwnedCoin, RESTORE_GAP, Snapshot, confirmations, sum};
 use crate::payments::plan::{self, FeeLimit, Request, Signer, key_input};
 use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
 use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
@@ -74,8 +74,8 @@ pub(crate) fn show_balance(context: &Context) -> Result<Printed> {
     let far = wallet.out_of_reach(&snapshot);
     if far > Amount::ZERO {
         context.notices.warning(format_args!(
-            "a wallet restored from the recovery phrase would not find {far} TALLY of this, because more than {GAP_LIMIT} unused addresses come before \
-             them. Send them to yourself, or restore with `--gap 1000`"
+            "a wallet restored from the recovery phrase would not find {far} TALLY of this, because more than {RESTORE_GAP} unused addresses come before \
+             them. Send them to yourself, or restore with a larger --gap"
         ));
     }
     let policies = match holdings(&wallet, &mut nodes) {

@@ -15,10 +15,10 @@ use super::{Printed, addresses};
 use crate::files::address_list;
 use crate::files::wallet_file::{FileError, KdfParams, Mark, Protection, WalletFile};
 use crate::keys::{AccountKey, Backup, CoinType, KeySource, KeysError, Words};
-use crate::ledger::{ChangeSet, GAP_LIMIT};
+use crate::ledger::ChangeSet;
 use crate::payments::{OnlineWallet, Wallet};
 use crate::program::event_printer::print_events;
-use crate::program::options::gap_parser;
+use crate::program::options::GapOption;
 use crate::program::saved_output::{BEFORE_EXTENSION, BEFORE_PHRASE, NEEDS_EXTENSION};
 use crate::program::{Context, Result, command_for, prompt};
 
@@ -30,6 +30,7 @@ Examples:
   wallet --wallet watch.wallet create --network testnet --watch tpub…
 
 A wallet belongs to one network. That of `testnet up` is called local; `testnet person NAME` makes a funded wallet there.")]
+#[command(mut_arg("gap", |gap| gap.requires("watch")))]
 pub struct Create {
     /// Number of words in the recovery phrase
     #[arg(long, value_name = "COUNT", default_value = "12", value_parser = ["12", "24"])]
@@ -40,9 +41,8 @@ pub struct Create {
     /// sign
     #[arg(long, value_name = "XPUB", conflicts_with_all = ["words", "extension", "extension_file"])]
     pub watch: Option<String>,
-    /// Gap limit: the search for transactions ends after this many unused addresses in a row
-    #[arg(long, value_name = "COUNT", requires = "watch", default_value_t = GAP_LIMIT, value_parser = gap_parser())]
-    pub gap: u32,
+    #[command(flatten)]
+    pub gap: GapOption,
     /// Leave the file unencrypted: anybody who can read it can take the money
     #[arg(long, conflicts_with = "passphrase_file")]
     pub no_passphrase: bool,
@@ -55,9 +55,8 @@ pub struct Restore {
     pub words_file: Option<PathBuf>,
     #[command(flatten)]
     pub extension: ExtensionArgs,
-    /// Gap limit: the search for transactions ends after this many unused addresses in a row
-    #[arg(long, value_name = "COUNT", default_value_t = GAP_LIMIT, value_parser = gap_parser())]
-    pub gap: u32,
+    #[command(flatten)]
+    pub gap: GapOption,
     /// Leave the file unencrypted: anybody who can read it can take the money
     #[arg(long, conflicts_with = "passphrase_file")]
     pub no_passphrase: bool,
@@ -94,7 +93,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
     if options.watch.is_some() {
         // Its addresses may have been in use for years.
         let mut online = context.with_nodes(wallet)?;
-        addresses::find_payments(context, &mut online, options.gap)?;
+        addresses::find_payments(context, &mut online, options.gap.of_addresses())?;
         wallet = online.wallet;
     }
     let address = wallet.current_address()?;
@@ -167,14 +166,15 @@ fn in_rows(words: &str) -> String {
 
 pub(crate) fn restore(context: &Context, options: &Restore) -> Result<Printed> {
     let read = |params: &Params| {
-        let is_used = |backup: &Backup| phrase::is_used(backup, params, options.gap, &mut context.nodes(params)?);
+        let gap = options.gap.of_addresses();
+        let is_used = |backup: &Backup| phrase::is_used(backup, params, gap, &mut context.nodes(params)?);
         Ok(KeySource::Backup(phrase::read_backup(context, options.words_file.as_deref(), &options.extension, is_used)?))
     };
     let mut wallet = make(context, options.no_passphrase, read)?;
     // The file remembers how far to look for policy keys, because the owner may add the policies long after the restore.
-    wallet.file.update(&ChangeSet { policy_gap: options.gap, ..ChangeSet::default() })?;
+    wallet.file.update(&ChangeSet { policy_gap: options.gap.of_policy_keys(), ..ChangeSet::default() })?;
     let mut online = context.with_nodes(wallet)?;
-    let synced = addresses::find_payments(context, &mut online, options.gap)?;
+    let synced = addresses::find_payments(context, &mut online, options.gap.of_addresses())?;
     let OnlineWallet { mut wallet, mut nodes } = online;
     if nodes.light_client().is_some() {
         context.notices.note(

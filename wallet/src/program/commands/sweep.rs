@@ -23,7 +23,7 @@ use super::{Printed, sent_in};
 use crate::files::network;
 use crate::files::wallet_file::Closed;
 use crate::keys::{Account, Addresses, Backup, CoinType, KeySource, KeysError};
-use crate::ledger::{CoinStatus, GAP_LIMIT, Ledger, OwnedCoin, Snapshot, State, sum};
+use crate::ledger::{CoinStatus, Ledger, OwnedCoin, Rows, Snapshot, sum};
 use crate::orders::{Book, FINAL_DEPTH};
 use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
@@ -35,23 +35,23 @@ use crate::payments::{
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
 use crate::program::notices::Progress;
-use crate::program::options::{Paying, gap_parser};
+use crate::program::options::{GapOption, Paying};
 use crate::program::person::file_or_person;
 use crate::program::prompt::PassphraseSource;
 use crate::program::saved_output::BEFORE_UNSENT;
 use crate::program::{Context, Result, command_for, formats};
-use crate::sources::{Nodes, NodesError, Scope, scan_chain};
+use crate::sources::{Nodes, NodesError, scan_far};
 
 #[derive(Debug, Args)]
+#[command(mut_arg("gap", |gap| gap.conflicts_with_all(["from_wallet", "keys_file"])))]
 pub struct Sweep {
     /// Read the other recovery phrase from a file instead of asking for it; `-` is standard input
     #[arg(long, value_name = "FILE", group = "source")]
     pub words_file: Option<PathBuf>,
     #[command(flatten)]
     pub extension: ExtensionArgs,
-    /// Gap limit: the search for transactions ends after this many unused addresses in a row
-    #[arg(long, value_name = "COUNT", default_value_t = GAP_LIMIT, value_parser = gap_parser(), conflicts_with_all = ["from_wallet", "keys_file"])]
-    pub gap: u32,
+    #[command(flatten)]
+    pub gap: GapOption,
     /// Take the coins of another wallet file, or of a local testnet's person
     #[arg(long, value_name = "FILE", group = "source")]
     pub from_wallet: Option<PathBuf>,
@@ -228,7 +228,8 @@ impl Source {
             (Some(path), _) => from_wallet(context, &file_or_person(path, &context.notices)?, options, wallet, nodes),
             (None, Some(path)) => from_keys(read_keys(path)?, wallet, nodes),
             (None, None) => {
-                let is_used = |backup: &Backup| phrase::is_used(backup, &wallet.params, options.gap, nodes);
+                let gap = options.gap.of_addresses();
+                let is_used = |backup: &Backup| phrase::is_used(backup, &wallet.params, gap, nodes);
                 let backup = phrase::read_backup(context, options.words_file.as_deref(), &options.extension, is_used)?;
                 from_words(context, &KeySource::Backup(backup), options.gap, wallet, nodes)
             }
@@ -272,29 +273,15 @@ fn check_other(account: &Account, wallet: &Wallet) -> Result<(), SweepError> {
     if account.key() == wallet.account.key() { Err(SweepError::SameWallet) } else { Ok(()) }
 }
 
-fn from_words(context: &Context, keys: &KeySource, gap: u32, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
+fn from_words(context: &Context, keys: &KeySource, gap: GapOption, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
     let params = &wallet.params;
     let account = keys.account(CoinType::from(&params.address_prefix))?;
     check_other(&account, wallet)?;
-    let snapshot = look(&account, gap, params, nodes)?;
-    let rests = of_rests(context, &account, gap.max(POLICY_GAP), wallet, nodes)?;
-    Source::new(account, &snapshot, &BTreeSet::new(), params, rests)
-}
 
-/// Finds the coins of an account, also beyond several gaps of `gap` unused addresses.
-fn look(account: &Account, gap: u32, params: &Params, nodes: &mut Nodes) -> Result<Snapshot> {
-    let (mut addresses, mut known) = (Addresses::new(account, params.address_prefix.clone()), Ledger::default());
-    let mut state = State::default();
-    loop {
-        let mut rows = state.rows;
-        rows.look_beyond(gap);
-        let snapshot = scan_chain(&mut addresses, &mut known, rows, Scope::Coins, nodes, None)?;
-        let has_found_more = state.apply(&snapshot.changes);
-        // The usual gap is always looked at, beyond every payment that is found.
-        if gap <= GAP_LIMIT || !has_found_more {
-            return Ok(snapshot);
-        }
-    }
+    let mut addresses = Addresses::new(&account, params.address_prefix.clone());
+    let snapshot = scan_far(&mut addresses, &mut Ledger::default(), Rows::default(), gap.of_addresses(), nodes, None)?;
+    let rests = of_rests(context, &account, gap.of_policy_keys().max(POLICY_GAP), wallet, nodes)?;
+    Source::new(account, &snapshot, &BTreeSet::new(), params, rests)
 }
 
 fn read_keys(path: &Path) -> Result<Vec<SecretKey>> {

@@ -66,6 +66,10 @@ fn ask_for_summary(source: &Source, addresses: &[Address]) -> Option<AddressSumm
 /// Asks about more and more addresses, until a whole gap of them is unused.
 fn summary_of_wallet(source: &Source, context: &Context) -> program::Result<Option<AddressSummary>> {
     let mut wallet = context.open_without_cache()?;
+    if wallet.file.state().first_gap.is_some() {
+        return Ok(None);
+    }
+
     let mut rows = wallet.file.state().rows;
     loop {
         let row = |keychain| (0..rows[keychain].horizon()).map(move |index| KeyPath { keychain, index });

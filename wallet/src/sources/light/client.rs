@@ -30,6 +30,7 @@ use super::by_identity::Call;
 use super::chain::HeaderChain;
 use super::memory::{Findings, Memory};
 use super::spenders::{Search, Spender};
+use super::sync::filters::watched_count;
 use super::sync::{Found, Outside, Peer, synchronise};
 use super::transactions::Transactions;
 use super::{LightError, PeerFault};
@@ -488,6 +489,15 @@ impl LightClient {
         let Found { update, changes, witnessed } = found.ok_or_else(|| self.no_peer())?;
         self.report_doubts(update.tip.height, witnessed);
         Ok((update, changes))
+    }
+
+    /// From now on, searches filters only for the addresses that a usual sync with these rows watches.
+    pub fn stop_watching_far(&mut self, rows: &Rows) -> Result<(), LightError> {
+        let Some(AccountFindings { chain, findings, .. }) = &mut self.known else { return Ok(()) };
+        for keychain in Keychain::ALL {
+            findings.covered[keychain] = findings.covered[keychain].min(watched_count(rows[keychain]));
+        }
+        self.calls.save(chain, findings)
     }
 
     /// Reports the peers that have lied, or else that only one of several peers knows the newest blocks.

@@ -11,7 +11,7 @@ use tally_wire::{InventoryItem, Message};
 
 use super::{Break, LightSync, Outcome, checked_filter};
 use crate::keys::{Addresses, Both, KeyPath, Keychain, KeysError};
-use crate::ledger::{Covered, Rows};
+use crate::ledger::{Covered, Row, Rows};
 use crate::sources::light::PeerFault;
 use crate::sources::light::memory::Scanned;
 
@@ -224,6 +224,11 @@ impl LightSync<'_> {
 /// Addresses watched beyond the gap. Old blocks are scanned again only after this many more payments.
 const LOOKAHEAD: u32 = 100;
 
+/// How many addresses of a keychain to search for.
+pub fn watched_count(row: Row) -> u32 {
+    row.horizon().saturating_add(LOOKAHEAD)
+}
+
 /// A lock, and the height from which it was searched.
 #[derive(Clone, Copy, Debug)]
 struct Watched {
@@ -256,9 +261,8 @@ impl Watch {
     /// Watches all addresses up to the gap; new ones from the height `since`.
     fn reach(&mut self, addresses: &mut Addresses, rows: &Rows, since: Height) -> Result<(), KeysError> {
         for keychain in Keychain::ALL {
-            let horizon = rows[keychain].horizon();
-            if horizon > self.counts[keychain] {
-                self.add(addresses, keychain, horizon.saturating_add(LOOKAHEAD), since)?;
+            if rows[keychain].horizon() > self.counts[keychain] {
+                self.add(addresses, keychain, watched_count(rows[keychain]), since)?;
             }
         }
         Ok(())
