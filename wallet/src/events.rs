@@ -39,6 +39,7 @@ impl EventSink {
 #[derive(Debug)]
 pub enum WalletEvent {
     Payment(PaymentEvent),
+    Channel(ChannelEvent),
     Source(SourceEvent),
     File(FileEvent),
     Progress(ProgressEvent),
@@ -205,6 +206,17 @@ pub enum Obstacle {
     },
 }
 
+/// What the receiver's wallet has done about the end of a channel. A `name` is that of the channel's policy.
+#[derive(Debug)]
+pub enum ChannelEvent {
+    /// The time lock is about to end, so the wallet has sent the newest payment.
+    Closed { name: String, paid: Amount, refund_height: Height, txid: Txid },
+    NotClosed { name: String, paid: Amount, refund_height: Height, reason: String },
+    /// This transaction pays the fee that the closing lacks.
+    SpedUp { child: Txid },
+    NotSpedUp { reason: String },
+}
+
 /// A reason to doubt what nodes or peers have answered.
 #[derive(Debug)]
 pub enum SourceEvent {
@@ -309,6 +321,12 @@ pub enum ProgressEvent {
 impl From<PaymentEvent> for WalletEvent {
     fn from(event: PaymentEvent) -> WalletEvent {
         WalletEvent::Payment(event)
+    }
+}
+
+impl From<ChannelEvent> for WalletEvent {
+    fn from(event: ChannelEvent) -> WalletEvent {
+        WalletEvent::Channel(event)
     }
 }
 

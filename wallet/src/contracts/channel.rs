@@ -226,9 +226,13 @@ impl ChannelState {
     }
 
     pub fn brings(&self, by: &Transaction) -> Amount {
-        let received = by.outputs.iter().filter(|output| output.lock == self.channel.terms.payout);
-        Amount::checked_sum(received.map(|output| output.value)).unwrap_or_default()
+        paid_to(self.channel.terms.payout, by)
     }
+}
+
+pub(super) fn paid_to(payout: LockHash, transaction: &Transaction) -> Amount {
+    let received = transaction.outputs.iter().filter(|output| output.lock == payout);
+    Amount::checked_sum(received.map(|output| output.value)).unwrap_or_default()
 }
 
 /// `status` only keeps the channel going. `close` and `refund` end it.

@@ -8,6 +8,7 @@
 //! 3. Describe every case in `README.md` beside this file, and what users must know in the book. Let `tests/wallet-trials/src/deal` play it against the real node.
 
 pub mod channel;
+mod closing;
 pub mod swap;
 mod taking;
 
@@ -38,6 +39,16 @@ const MARGIN_SECONDS: u32 = 30 * 60;
 /// How many blocks must be left before the other side's time lock ends, so that a transaction sent now is confirmed in time.
 pub fn margin_blocks(params: &Params) -> u32 {
     MARGIN_SECONDS.checked_div(params.spacing_seconds).unwrap_or(0).max(LEAST_MARGIN_BLOCKS)
+}
+
+/// Whether a channel with this many blocks `left` is too near its end for further payments.
+pub fn is_too_late(left: u32, params: &Params) -> bool {
+    left < margin_blocks(params)
+}
+
+/// The receiver should close a channel this many blocks before its time lock ends: twice the time that this needs.
+pub fn closing_blocks(params: &Params) -> u32 {
+    2 * margin_blocks(params)
 }
 
 /// The default time lock in blocks: as many as take `seconds`, and at least four times the margin. `on_demand` is for networks where blocks

@@ -4,8 +4,8 @@
 //! the other side's time lock comes closer to its end: to half of the coins in the last block that only this side can use. No state is needed for
 //! that. The mempool shows how long the transaction has waited, and what it pays.
 //!
-//! These transactions are not orders, and no other command sends them again. Only the contract knows whether one is still wanted: a late claim reveals
-//! the secret, and an old closing pays too little.
+//! These transactions are not orders. Only the contract knows whether one is still wanted: a late claim reveals the secret, and an old closing
+//! pays too little. So no other command sends them, except the closing of a channel that is about to expire (`closing.rs`).
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::Preimage;

@@ -10,7 +10,7 @@ use tally_process::lines::draw_progress;
 use super::advice::{AdvisedCommand, ShownTxid, advice_text, for_wallet};
 use super::notices::{Notices, Progress};
 use crate::events::{
-    Absence, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
+    Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
     ProgressEvent, SourceEvent, WalletEvent,
 };
 use crate::ledger::{GAP_LIMIT, RESTORE_GAP};
@@ -46,6 +46,7 @@ impl EventPrinter {
     fn print(&mut self, event: WalletEvent) {
         match event {
             WalletEvent::Payment(event) => self.print_payment(event),
+            WalletEvent::Channel(event) => self.print_channel(event),
             WalletEvent::Source(event) => self.notices.warning(source_text(event)),
             WalletEvent::File(event) => self.print_file(event),
             WalletEvent::Progress(event) => self.print_progress(event),
@@ -194,6 +195,26 @@ impl EventPrinter {
             Obstacle::Refused { can_sign: true } => {
                 let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(txid)).line(&self.command);
                 refused(&format!("`{cancel}` takes it back"))
+            }
+        }
+    }
+
+    fn print_channel(&self, event: ChannelEvent) {
+        let notices = &self.notices;
+        match event {
+            ChannelEvent::Closed { name, paid, refund_height, txid } => notices.note(format_args!(
+                "the time lock of {name} ends at block {refund_height}, so the wallet closes the channel with its newest \
+                 payment: {paid} TALLY in transaction {txid}"
+            )),
+            ChannelEvent::NotClosed { name, paid, refund_height, reason } => notices.warning(format_args!(
+                "from block {refund_height} the payer can take back the {paid} TALLY of {name}, and the wallet cannot \
+                 close that channel: {reason}. `wallet channel close STATE --every 60` keeps trying"
+            )),
+            ChannelEvent::SpedUp { child } => notices.note(format_args!(
+                "the last transaction pays too little to confirm soon: {child} spends its output, and pays a fee for both"
+            )),
+            ChannelEvent::NotSpedUp { reason } => {
+                notices.warning(format_args!("the fee of the last transaction should be higher by now, but: {reason}"));
             }
         }
     }

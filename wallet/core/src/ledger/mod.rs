@@ -23,7 +23,7 @@ pub use coins::{
 #[doc(hidden)]
 pub use state::CountedImport;
 pub use state::{
-    ChangeSet, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row, Rows, State, export_labels,
+    ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row, Rows, State, export_labels,
     import_labels,
 };
 pub use upgrade::OldPayments;

@@ -25,7 +25,7 @@ use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::Amount;
+use tally_primitives::units::{Amount, Height};
 
 use super::upgrade::OldPayments;
 use crate::keys::{Both, Keychain};
@@ -65,6 +65,9 @@ pub struct State {
     /// What the owner must hear, and has not seen yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub news: Vec<String>,
+    /// For each channel that has paid this wallet, by the channel's lock.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub closings: BTreeMap<LockHash, ChannelClosing>,
     /// The genesis of the network that these orders, payments and news belong to. Files up to version 3 do not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<BlockHash>,
@@ -104,6 +107,8 @@ pub struct OnNetwork {
     ended: BTreeMap<Txid, EndedPayment>,
     noted: BTreeMap<Txid, NotedPayment>,
     news: Vec<String>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    closings: BTreeMap<LockHash, ChannelClosing>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -140,6 +145,7 @@ impl State {
             ended: replace(&mut self.ended, there.ended),
             noted: replace(&mut self.noted, there.noted),
             news: replace(&mut self.news, there.news),
+            closings: replace(&mut self.closings, there.closings),
         };
         if here != OnNetwork::default() {
             self.elsewhere.insert(left, here);
@@ -163,6 +169,7 @@ impl State {
         self.news.extend(news);
         self.news.retain(|text| !changes.seen.contains(text));
         edit(&mut self.policies, &changes.policies);
+        edit(&mut self.closings, &changes.closings);
         for (coin, is_frozen) in &changes.frozen {
             if *is_frozen {
                 self.frozen.insert(*coin)
@@ -213,6 +220,7 @@ pub struct ChangeSet {
     pub seen: BTreeSet<String>,
     pub paid: BTreeMap<LockHash, UnixTime>,
     pub policies: Edits<LockHash, KnownPolicy>,
+    pub closings: Edits<LockHash, ChannelClosing>,
     pub policy_keys: u32,
     pub me: Option<u32>,
     pub policy_gap: u32,
@@ -268,6 +276,10 @@ impl ChangeSet {
         ChangeSet { policies: BTreeMap::from([(lock, policy)]), ..ChangeSet::default() }
     }
 
+    pub fn closing(lock: LockHash, closing: Option<ChannelClosing>) -> ChangeSet {
+        ChangeSet { closings: BTreeMap::from([(lock, closing)]), ..ChangeSet::default() }
+    }
+
     /// Adds `other`, which comes after this change.
     pub fn merge(&mut self, other: ChangeSet) {
         self.rows.raise(&other.rows);
@@ -285,6 +297,7 @@ impl ChangeSet {
             *first = (*first).min(time);
         }
         self.policies.extend(other.policies);
+        self.closings.extend(other.closings);
         self.policy_keys = self.policy_keys.max(other.policy_keys);
         self.me = self.me.or(other.me);
         self.policy_gap = self.policy_gap.max(other.policy_gap);
@@ -369,6 +382,17 @@ pub struct EndedPayment {
     /// Only in files of formats 3 and 4: whether the owner has cancelled it without a transaction.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_dropped: bool,
+}
+
+/// The newest payment of a channel to this wallet, with both signatures. Sending it closes the channel.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChannelClosing {
+    #[serde(with = "in_hex")]
+    pub transaction: Transaction,
+    /// The address of this wallet that it pays.
+    pub payout: LockHash,
+    /// From this height the payer can take everything back.
+    pub refund_height: Height,
 }
 
 /// A policy with a name. The backup words are not enough to find it again: the owner must keep its text too.

@@ -19,7 +19,7 @@ use self::incoming::{follow_incoming, report_incoming};
 use self::news::unanswered_in;
 use self::update::OrderUpdate;
 use super::synced_state::{Refusals, observe};
-use super::{LockedState, OnlineWallet, Result, SyncedState, Wallet, history};
+use super::{LockedState, Result, SyncedState, Wallet, history};
 use crate::events::SourceEvent;
 use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, Snapshot};
@@ -73,16 +73,6 @@ pub enum OrderHandling {
     Report,
     /// Sends again what the node lacks.
     Resend,
-}
-
-impl OnlineWallet {
-    pub fn sync(&mut self, options: SyncOptions<'_>) -> Result<SyncedState> {
-        self.wallet.sync(&mut self.nodes, options)
-    }
-
-    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<LockedState> {
-        self.wallet.lock_and_sync(&mut self.nodes, options)
-    }
 }
 
 impl Wallet {

@@ -296,8 +296,8 @@ pub fn swap_name(hash: &PreimageHash) -> String {
     format!("swap-{:.8}", hash.to_string())
 }
 
-pub fn channel_name(policy: &SpendingPolicy) -> String {
-    format!("channel-{:.8}", policy.hash().to_string())
+pub fn channel_name(lock: &LockHash) -> String {
+    format!("channel-{:.8}", lock.to_string())
 }
 
 /// The command that continues a swap or channel. Its name follows from the policy, unlike one that the owner chose.
@@ -313,5 +313,5 @@ pub fn contract_command(known: &KnownPolicy) -> Option<String> {
     if is_swap(&known.policy, &known.name) {
         return Some("swap next STATE".to_owned());
     }
-    (known.name == channel_name(&known.policy)).then(|| "channel status STATE".to_owned())
+    (known.name == channel_name(&known.policy.hash())).then(|| "channel status STATE".to_owned())
 }

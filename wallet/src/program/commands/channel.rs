@@ -8,17 +8,18 @@ use serde::Serialize;
 use serde_json::json;
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
+use tally_primitives::params::Params;
 use tally_primitives::transaction::DUST_LIMIT as DUST;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
 
-use super::channel_steps::{self, Channel, closing_blocks, remember_change, remember_contract};
+use super::channel_steps::{self, Channel, remember_change, remember_contract};
 use super::contract::{Contract, OpenWallet, command_with};
 use super::partial::read_text;
 use super::{Printed, sent_in};
 use crate::contracts::channel::{ChannelState, OpenChannel, Side, Terms};
-use crate::contracts::{ContractError, ContractView, margin_blocks, replacement_pays, usual_lock};
+use crate::contracts::{ContractError, ContractView, closing_blocks, is_too_late, margin_blocks, replacement_pays, usual_lock};
 use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
 use crate::payments::partial::PartialTransaction;
@@ -196,7 +197,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     // In this order: a channel that cannot be paid leaves no policy behind.
     let mut synced = online.lock_and_sync(context.sync_options(Scope::Coins))?;
     let funding = online.fund(&synced, policy.hash(), terms.capacity)?;
-    online.remember(&channel_name(&policy), &policy)?;
+    online.remember(&channel_name(&policy.hash()), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
     let state = ChannelState {
@@ -225,7 +226,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
 /// Refuses a time lock so short that the receiver would have to close the channel at once.
 pub(super) fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
     let left = blocks_until(refund_height, online.height()?);
-    let least = closing_blocks(online) + 1;
+    let least = closing_blocks(&online.wallet.params) + 1;
     if left < least { Err(ContractError::TooShort { left, least }.into()) } else { Ok(()) }
 }
 
@@ -260,7 +261,7 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     };
     let policy = state.channel.terms.policy();
     let view = online.look(&policy)?;
-    check_coin(&state, &view, margin_blocks(&online.wallet.params))?;
+    check_coin(&state, &view, &online.wallet.params)?;
     if !view.spent_by.is_empty() {
         return unacceptable("coins with the same lock were spent before; the payer must open a new one");
     }
@@ -273,7 +274,7 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
 }
 
 /// Checks that the locked coin exists, has enough confirmations, and stays locked for long enough.
-fn check_coin(state: &ChannelState, view: &ContractView, margin: u32) -> Result<(), ContractError> {
+fn check_coin(state: &ChannelState, view: &ContractView, params: &Params) -> Result<(), ContractError> {
     let OpenChannel { terms, coin, .. } = &state.channel;
     let found = view.unspent.iter().find(|input| input.outpoint == *coin && input.spent.value == terms.capacity);
     let depth = match found {
@@ -288,7 +289,7 @@ fn check_coin(state: &ChannelState, view: &ContractView, margin: u32) -> Result<
         return Err(ContractError::Unacceptable { problem });
     }
     let left = blocks_until(terms.refund_height, view.tip);
-    if left < margin {
+    if is_too_late(left, params) {
         return Err(ContractError::TooLate { left });
     }
     Ok(())
@@ -342,12 +343,12 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     let mut channel = Channel::open(context, &options.state, Some(Side::Receiver))?;
     let online = channel.wallet.online()?;
     // First, because waiting for it takes time, in which another command may close the channel.
-    let _lock = online.wallet.lock()?;
+    let lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
     let (paid, latest) = state.channel.check(&payment, state.paid)?;
     let view = online.look(&state.channel.terms.policy())?;
-    check_coin(state, &view, margin_blocks(&online.wallet.params))?;
+    check_coin(state, &view, &online.wallet.params)?;
     remember_contract(online, &state.channel.terms)?;
     // Earlier versions did not write it down.
     if state.funding.is_none() {
@@ -355,7 +356,12 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     }
     // Drop an earlier closing transaction that never reached a node: it pays less.
     (state.paid, state.latest, state.last) = (paid, Some(latest), None);
+
+    // The wallet file comes first, so that it never closes with less than the state file has.
+    let changes = online.wallet.closing_to_keep(state)?;
+    online.wallet.file.update_locked(&lock, &changes)?;
     channel.file.save()?;
+
     if let Some(Slow { fee_rate, wanted, .. }) = channel.slow(None)? {
         context.notices.warning(format_args!(
             "this payment has {fee_rate}, but blocks ask for {wanted} now: the channel may take long to close, so close it early"

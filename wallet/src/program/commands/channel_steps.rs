@@ -14,11 +14,10 @@ use tally_rpc::mempool::MempoolEntry;
 use super::channel::{EndChannel, HeldCoins, ShownChannel, Slow};
 use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use crate::contracts::channel::{ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step};
-use crate::contracts::{ContractError, ContractView, Deadline, Rival, Taking, margin_blocks};
+use crate::contracts::{ContractError, ContractView, Rival, Taking, closing_blocks};
 use crate::files::replace::FileLock;
 use crate::files::state_file::StateFile;
 use crate::payments::{OnlineWallet, channel_name};
-use crate::policies::blocks_until;
 use crate::program::advice::{AdvisedCommand, ShownTxid};
 use crate::program::outbid::find_outbid;
 use crate::program::{Context, ProgramError, Result, command_for};
@@ -122,7 +121,7 @@ impl<'a> Channel<'a> {
         let ChannelState { side, paid, channel, .. } = &self.file.state;
         let Terms { capacity, refund_height, .. } = channel.terms;
         // A transaction with a low fee may take longer.
-        let margin = closing_blocks(online) * if slow.is_some() { 2 } else { 1 };
+        let margin = closing_blocks(&online.wallet.params) * if slow.is_some() { 2 } else { 1 };
         let close_now =
             *side == Side::Receiver && state == "open" && height.saturating_add(margin).next() >= refund_height;
         let is_new = *side == Side::Payer && *paid == Amount::ZERO && ["opening", "open"].contains(&state);
@@ -213,9 +212,16 @@ impl Contract for Channel<'_> {
         if !view.unspent.is_empty() {
             let ChannelState { side, channel: OpenChannel { terms, .. }, latest, .. } = &self.file.state;
             let online = self.wallet.online()?;
-            online.keep_listed(&channel_name(&terms.policy()), &terms.policy());
+            online.keep_listed(&channel_name(&terms.policy().hash()), &terms.policy());
             if *side == Side::Payer && latest.is_some() {
                 online.keep_listed(&change_name(terms), &terms.change());
+            }
+        }
+        // The wallet file may be restored, or an old copy.
+        if view.unspent.iter().any(|input| input.outpoint == coin) {
+            let wallet = &mut self.wallet.online()?.wallet;
+            if let Ok(changes) = wallet.closing_to_keep(&self.file.state) {
+                wallet.file.remember(&changes);
             }
         }
         let step = next_step(&self.file.state, &view, self.wish);
@@ -304,16 +310,11 @@ impl Contract for Channel<'_> {
     }
 }
 
-/// The receiver should close the channel this many blocks before the time lock ends: twice the time that this needs.
-pub(super) fn closing_blocks(online: &OnlineWallet) -> u32 {
-    2 * margin_blocks(&online.wallet.params)
-}
-
 /// Remembers the policy of the channel's own coin, unless the wallet knows it already.
 pub(super) fn remember_contract(online: &mut OnlineWallet, terms: &Terms) -> Result<()> {
     let policy = terms.policy();
     if !online.remembers(&policy) {
-        online.remember(&channel_name(&policy), &policy)?;
+        online.remember(&channel_name(&policy.hash()), &policy)?;
     }
     Ok(())
 }
@@ -326,7 +327,7 @@ pub(super) fn remember_change(online: &mut OnlineWallet, terms: &Terms) -> Resul
 }
 
 fn change_name(terms: &Terms) -> String {
-    format!("{}-change", channel_name(&terms.policy()))
+    format!("{}-change", channel_name(&terms.policy().hash()))
 }
 
 impl Channel<'_> {
@@ -334,17 +335,15 @@ impl Channel<'_> {
     pub fn close(&mut self, over: Option<Txid>, view: &ContractView) -> Result<ShownChannel> {
         let online = self.wallet.online()?;
         if self.file.state.last.is_none() {
-            let mut payment = self.file.state.latest.clone().ok_or(ContractError::NothingPaid)?;
-            online.wallet.sign_partial(&mut payment)?;
-            self.file.state.last = Some(payment.finalise(None, None)?);
+            self.file.state.last = Some(online.wallet.sign_closing(&self.file.state)?.ok_or(ContractError::NothingPaid)?);
             online.save_if_possible(&self.file);
         }
         let Some(last) = self.file.state.last.clone() else { return Err(ContractError::NothingPaid.into()) };
 
         match online.nodes.submit(&last) {
-            // The payer has signed its fee long ago.
             Ok(()) => {
-                self.add_child(&last, view.tip)?;
+                let Terms { payout, refund_height, .. } = self.file.state.channel.terms;
+                online.add_child(&last, payout, refund_height, view.tip);
                 self.shown("closing", view.tip, Some(last.txid()))
             }
             // Nodes keep what they have, so that must be confirmed in time.
@@ -365,29 +364,9 @@ impl Channel<'_> {
 
     /// The last transaction is unconfirmed, and its fee may be too low by now.
     pub fn speed_up(&mut self, view: &ContractView) -> Result<()> {
-        match self.file.state.end(view) {
-            Some((last, _)) => self.add_child(last, view.tip),
-            None => Ok(()),
-        }
-    }
-
-    /// Pays for the last transaction with a child, unless it pays enough.
-    fn add_child(&mut self, last: &Transaction, tip: Height) -> Result<()> {
-        let online = self.wallet.online()?;
-        let terms = &self.file.state.channel.terms;
-        let left = blocks_until(terms.refund_height, tip);
-        let deadline = Deadline { left, window: closing_blocks(online) };
-
-        let notices = &self.context.notices;
-        match online.speed_up_parent(last, terms.payout, (deadline, tip)) {
-            Ok(None) => {}
-            Ok(Some(child)) => notices.note(format_args!(
-                "the last transaction pays too little to confirm soon: {} spends its output, and pays a fee for both",
-                child.txid()
-            )),
-            Err(error) => {
-                notices.warning(format_args!("the fee of the last transaction should be higher by now, but: {error}"))
-            }
+        if let Some((last, _)) = self.file.state.end(view) {
+            let Terms { payout, refund_height, .. } = self.file.state.channel.terms;
+            self.wallet.online()?.add_child(last, payout, refund_height, view.tip);
         }
         Ok(())
     }
@@ -436,7 +415,7 @@ impl Channel<'_> {
         if *side == Side::Receiver {
             return Ok((None, None));
         }
-        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy()) });
+        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy().hash()) });
         let view = online.look(&terms.change())?;
         if view.unspent.is_empty() && view.contested.is_empty() {
             online.forget(&terms.change())?;

@@ -2,9 +2,9 @@
 //!
 //! If a snapshot or light mode hides the block of a finished order, its stored outcome counts.
 
-use std::process;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
+use std::{mem, process};
 
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
@@ -189,8 +189,14 @@ fn look(
             *nodes = current;
         }
     });
-    *synced = newer.map_err(unknown)?;
+    let older = mem::replace(synced, newer.map_err(unknown)?);
     check_order(synced.book())?;
+
+    // Once for each block, so that a failure does not fill the screen.
+    if synced.snapshot.tip != older.snapshot.tip {
+        online.close_expiring_channels(&synced.snapshot, options.orders);
+    }
+    let OnlineWallet { wallet, nodes } = online;
 
     let lost = |status| WaitError::Lost(format!("the order's status is '{status}'"));
     let txid = match order.and_then(|order| receipt(synced, order)) {

@@ -285,13 +285,14 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     read_output(&options.output)?;
-    let OnlineWallet { mut wallet, mut nodes } = context.online()?;
-    let terms = read_terms(context, options, &wallet.params)?;
+    let mut online = context.online()?;
+    let terms = read_terms(context, options, &online.wallet.params)?;
 
-    let named = |name: &String| wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
+    let named = |name: &String| online.wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
     let policy = options.from.as_ref().map(named).transpose()?.map(|known| known.policy.clone());
     let sync_options = SyncOptions { plain_send: Some(&terms), ..context.sync_options(Scope::Coins) };
-    let synced = wallet.sync(&mut nodes, sync_options)?;
+    let synced = online.sync(sync_options)?;
+    let OnlineWallet { mut wallet, mut nodes } = online;
 
     // As with `send`, a cancelled payment that is made again or corrected must arrive only once.
     if let Some(order) = synced.review().failed_cancellation(&terms) {

@@ -2,6 +2,7 @@
 //! It makes one transaction for each policy, and for each channel's change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -29,7 +30,7 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
 use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
-    LockedState, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, WithheldCoins,
+    LockedState, OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, WithheldCoins,
     change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
@@ -91,7 +92,7 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.online()?;
     let Source { piles, there, mut reasons, holdings, lock: _other } =
-        Source::open(context, options, &mut online.wallet, &mut online.nodes)?;
+        Source::open(context, options, &mut online)?;
     let consent = options.paying.consent;
     let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
 
@@ -223,9 +224,10 @@ impl Source {
         Ok(Source { piles, there, reasons, holdings: Vec::new(), lock: None })
     }
 
-    pub fn open(context: &Context, options: &Sweep, wallet: &mut Wallet, nodes: &mut Nodes) -> Result<Source> {
+    pub fn open(context: &Context, options: &Sweep, online: &mut OnlineWallet) -> Result<Source> {
+        let OnlineWallet { wallet, nodes } = online;
         match (&options.from_wallet, &options.keys_file) {
-            (Some(path), _) => from_wallet(context, &file_or_person(path, &context.notices)?, options, wallet, nodes),
+            (Some(path), _) => from_wallet(context, &file_or_person(path, &context.notices)?, options, online),
             (None, Some(path)) => from_keys(read_keys(path)?, wallet, nodes),
             (None, None) => {
                 let gap = options.gap.of_addresses();
@@ -237,7 +239,8 @@ impl Source {
     }
 }
 
-fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
+fn from_wallet(context: &Context, path: &Path, options: &Sweep, online: &mut OnlineWallet) -> Result<Source> {
+    let wallet = &online.wallet;
     let closed = Closed::read(path)?;
     network::check_mark(closed.mark(), &wallet.params)?;
     let passphrase = match closed.is_encrypted() {
@@ -250,8 +253,14 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, wallet: &Wallet,
 
     // `--background` does not apply to the other wallet.
     let sync_options = SyncOptions { is_background: false, ..context.sync_options_for_paying(options.paying.consent) };
-    let synced = other.lock_and_sync(nodes, sync_options)?;
 
+    // The other wallet syncs with the nodes of this one.
+    mem::swap(&mut online.wallet, &mut other);
+    let synced = online.lock_and_sync(sync_options);
+    mem::swap(&mut online.wallet, &mut other);
+    let synced = synced?;
+
+    let OnlineWallet { wallet, nodes } = online;
     let (piles, holdings) = of_policies(context, &mut other, &synced, path, nodes)?;
     let held = Amount::checked_sum(holdings.iter().map(|holding| holding.amount)).ok_or(NodesError::Overflow)?;
     let frozen = &other.file.state().frozen;
