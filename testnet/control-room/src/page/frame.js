@@ -8,6 +8,7 @@
 import { byId } from "../../../ui/src/page/common/dom.js";
 import { drawButtons } from "../../../ui/src/page/course/lecture/notes.js";
 import { Page } from "../../../ui/src/page/page.js";
+import { onPress } from "../../../ui/src/page/common/press.js";
 import { say } from "../../../ui/src/page/common/words.js";
 
 /** @typedef {import("../../../ui/src/page/page.js").Source} Source */
@@ -87,7 +88,7 @@ for (const button of document.querySelectorAll("button.language")) button.classL
 byId("class-people").classList.add("cannot");
 byId("class-check").before(byId("notes-class"));
 for (const button of byId("notes-class").querySelectorAll("button"))
-    button.addEventListener("click", () => page.class.press(button.value));
+    onPress(button, () => page.class.press(button.value));
 setInterval(() => drawButtons(page.class.report, (name) => page.class.press("mute", name)), 250);
 page.desk.open = () => page.class.call(true);
 

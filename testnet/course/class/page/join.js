@@ -3,6 +3,7 @@
 
 import { byId, onceAFrame, setText } from "../../../ui/src/page/common/dom.js";
 import { Phone } from "./phone.js";
+import { isRepeat } from "../../../ui/src/page/common/press.js";
 import { redraw } from "./redraw.js";
 import { draw } from "./screens.js";
 import { Connection, findSeat, keepSeat } from "./seat.js";
@@ -165,7 +166,6 @@ function join() {
 
 async function pay(amount) {
     const { page } = phone;
-    // Two taps are one payment.
     if (page.isPaying) return;
     page.isPaying = true;
     const { error, why = "other" } = await ask({ ask: "pay", to: page.to, amount });
@@ -211,7 +211,12 @@ function act({ target }) {
 
 const field = (id) => /** @type {HTMLInputElement} */ (byId(id)).value.trim();
 
-root.addEventListener("click", act);
+root.addEventListener("click", (click) => {
+    // The second half of a double tap must not pay, also if the first one has only chosen the recipient.
+    const pays = /** @type {Element} */ (click.target).closest("[data-do=pay], [form=pay]");
+    if (pays && isRepeat(click)) click.preventDefault();
+    else act(click);
+});
 root.addEventListener("keydown", (event) => {
     // The buttons in pictures are not the browser's.
     if (event.target instanceof SVGElement && (event.key === "Enter" || event.key === " ")) act(event);

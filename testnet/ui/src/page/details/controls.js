@@ -3,6 +3,7 @@
 import { byId, html, setAttribute, setText, short } from "../common/dom.js";
 import { LIST, Links } from "./links.js";
 import { person } from "../state/money.js";
+import { onPress, onSubmit } from "../common/press.js";
 import { asSentence, figure, language, refusal, say, told } from "../common/words.js";
 
 /** Real networks lack these controls. */
@@ -73,13 +74,11 @@ export class Controls {
     }
 
     /** Sends a control and shows its answer in the element `answer`. Returns whether it succeeded. */
-    async send(action, body, answer, busy = null) {
+    async send(action, body, answer) {
         // Older answers may not be true any more, such as "cut" beside a link that is now healed.
         for (const other of document.querySelectorAll("output.answer")) if (other !== answer) reply(other, "", "");
         reply(answer, "…", "");
-        if (busy) busy.disabled = true;
         const result = await this.source.control(action, body);
-        if (busy) busy.disabled = false;
         // A payment without an answer is no failure: the wallet sends it again by itself.
         const isUnknown = result.ok && result.answer === "unknown";
         if (isUnknown) reply(answer, say("done.unknown"), "");
@@ -92,12 +91,11 @@ export class Controls {
     /** The form sends the control of its name, unless `body` returns another `action`. */
     form(name, body) {
         const form = /** @type {HTMLFormElement} */ (byId(name));
-        form.addEventListener("submit", (event) => {
-            event.preventDefault();
+        onSubmit(form, async () => {
             const answer = byId(`${name}-answer`);
             try {
                 const { action = name, ...fields } = body(new FormData(form));
-                this.send(action, fields, answer, form.querySelector("button"));
+                await this.send(action, fields, answer);
             } catch (error) {
                 reply(answer, error.message, "bad");
             }
@@ -105,7 +103,7 @@ export class Controls {
     }
 
     button(id, action, body, answer) {
-        byId(id).addEventListener("click", (event) => this.send(action, body, byId(answer), event.currentTarget));
+        onPress(byId(id), () => this.send(action, body, byId(answer)));
     }
 
     /** Cuts all links between these nodes and the others. */

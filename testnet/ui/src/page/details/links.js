@@ -2,6 +2,7 @@
 
 import { byId, html, keepRows, mark, setAttribute, setText } from "../common/dom.js";
 import { linkKey } from "../state/state.js";
+import { onPress } from "../common/press.js";
 import { say } from "../common/words.js";
 
 /** Nobody looks for something in a longer list. */
@@ -93,17 +94,17 @@ export class Links {
     make(link) {
         const state = html("span", { class: "faint" });
         const button = html("button", { type: "button" });
-        button.addEventListener("click", () => {
+        onPress(button, () => {
             const { a, b, state: now } = this.model.links.get(linkKey(link));
             const ends = { a: this.model.name(a), b: this.model.name(b) };
-            this.controls.send(now === "cut" ? "heal" : "cut", ends, byId("links-answer"), button);
+            return this.controls.send(now === "cut" ? "heal" : "cut", ends, byId("links-answer"));
         });
         const slow = html("button", { type: "button" });
-        slow.addEventListener("click", () => {
+        onPress(slow, () => {
             const { a, b, delay_ms: delay } = this.model.links.get(linkKey(link));
             const ends = { a: this.model.name(a), b: this.model.name(b) };
-            if (delay) this.controls.send("heal", ends, byId("links-answer"), slow);
-            else this.controls.send("slow", { ...ends, seconds: DELAY }, byId("links-answer"), slow);
+            if (delay) return this.controls.send("heal", ends, byId("links-answer"));
+            return this.controls.send("slow", { ...ends, seconds: DELAY }, byId("links-answer"));
         });
         const root = html("li", {}, `${this.model.name(link.a)} – ${this.model.name(link.b)}`, state, slow, button);
         return { root, state, button, slow };

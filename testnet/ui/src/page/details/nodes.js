@@ -3,6 +3,7 @@
 import { byId, html, mark, minerClass, rate, setAttribute, setText, short } from "../common/dom.js";
 import { reply } from "./controls.js";
 import { LIST } from "./links.js";
+import { onPress } from "../common/press.js";
 import { say } from "../common/words.js";
 
 const RATES = ["0", "1k", "10k", "50k", "100k", "200k", "500k", "1M", "2M"];
@@ -78,7 +79,7 @@ export class Nodes {
             const made = html("button", { type: "button", "aria-label": label }, text);
             made.disabled = !this.controls.allowed;
             made.classList.toggle("cannot", !this.controls.can(action));
-            made.addEventListener("click", () => this.controls.send(action, { node: name }, row.answer, made));
+            onPress(made, () => this.controls.send(action, { node: name }, row.answer));
             return made;
         };
         row.mine = button("mine", say("nodes.mine"), say("nodes.mine-one", { name }));

@@ -3,6 +3,7 @@
 
 import { byId, html, setAttribute, setText } from "../common/dom.js";
 import { ATTACK } from "../course/scenes/attack.js";
+import { onPress } from "../common/press.js";
 import { leftHalf } from "../course/scenes/scenes.js";
 import { say } from "../common/words.js";
 
@@ -37,15 +38,12 @@ export class Bar {
 
     offerControls() {
         const { model } = this;
-        byId("do-crowd").addEventListener("click", () => this.ask("crowd", { on: !model.crowd }));
-        byId("do-split").addEventListener("click", () => this.ask("partition", { side: leftHalf(model) }));
-        byId("do-heal").addEventListener("click", () => this.ask("heal"));
+        onPress(byId("do-crowd"), () => this.ask("crowd", { on: !model.crowd }));
+        onPress(byId("do-split"), () => this.ask("partition", { side: leftHalf(model) }));
+        onPress(byId("do-heal"), () => this.ask("heal"));
 
-        byId("do-pause").addEventListener("click", () =>
-            this.ask("speed", { factor: model.speed > 0 ? 0 : this.lastSpeed }),
-        );
-        for (const button of this.speeds)
-            button.addEventListener("click", () => this.ask("speed", { factor: Number(button.value) }));
+        onPress(byId("do-pause"), () => this.ask("speed", { factor: model.speed > 0 ? 0 : this.lastSpeed }));
+        for (const button of this.speeds) onPress(button, () => this.ask("speed", { factor: Number(button.value) }));
     }
 
     /** @param {import("../course/scenes/card.js").Card} card */
@@ -89,9 +87,12 @@ export class Bar {
         if (opener) drawerOf(opener).focus();
     }
 
-    /** The bar shows only errors. The stage shows the effect of a successful action. */
+    /**
+     * The bar shows only errors. The stage shows the effect of a successful action, which may come before the answer.
+     * So the button does not wait for the answer.
+     */
     ask(action, body = {}) {
-        return this.controls.send(action, body, byId("network-answer"));
+        this.controls.send(action, body, byId("network-answer"));
     }
 
     draw() {

@@ -4,6 +4,7 @@
 import { drawBill } from "./bill.js";
 import { byId, rescueFocus, setText } from "../common/dom.js";
 import { MAJORITY, MINORITY } from "../course/scenes/attack.js";
+import { onPress } from "../common/press.js";
 import { percent, say } from "../common/words.js";
 
 /**
@@ -50,7 +51,7 @@ export class Ending {
         this.retry = /** @type {HTMLButtonElement} */ (byId("retry-attack"));
         this.retry.disabled = !model.source.allowed;
         this.retry.hidden = !model.source.allowed;
-        this.retry.addEventListener("click", () => this.tryAgain());
+        onPress(this.retry, () => void this.tryAgain());
         byId("leave-ending").addEventListener("click", () => model.leaveEnding());
     }
 

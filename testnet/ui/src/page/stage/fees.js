@@ -2,6 +2,7 @@
 // the wallet.
 
 import { byId, html, setAttribute, setText } from "../common/dom.js";
+import { onPress } from "../common/press.js";
 import { paymentsAhead, rateInWords } from "../state/rush.js";
 import { say } from "../common/words.js";
 
@@ -49,8 +50,7 @@ export class PayMore {
         this.answer = html("output", { class: "answer" });
         row.append(this.button, this.answer);
 
-        // The second click of a double click could meet the replacement.
-        this.button.addEventListener("click", (event) => event.detail < 2 && this.send());
+        onPress(this.button, () => controls.send("bump", this.request, this.answer));
     }
 
     /**
@@ -66,13 +66,5 @@ export class PayMore {
         setAttribute(this.button, "hidden", isOffered ? null : "");
         // No fee is faster than the next block.
         setAttribute(this.button, "disabled", paymentsAhead(model, txid) > 0 ? null : "");
-    }
-
-    async send() {
-        if (this.button.ariaBusy) return;
-
-        this.button.ariaBusy = "true";
-        await this.controls.send("bump", this.request, this.answer);
-        this.button.ariaBusy = null;
     }
 }

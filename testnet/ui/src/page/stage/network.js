@@ -10,6 +10,7 @@ import { byId, mark, setAttribute, setText, sizeOf, svg } from "../common/dom.js
 import { Knife } from "./knife.js";
 import { clipped, disc, feast, halfWidth, hasNameTag, inset, nameTag, personAt } from "./people.js";
 import { fromLeft, layout } from "./places.js";
+import { onPress } from "../common/press.js";
 import { Spots } from "./spots.js";
 import { linkKey } from "../state/state.js";
 import { say } from "../common/words.js";
@@ -147,7 +148,7 @@ export class Network {
             svg("path", { class: "grip", d: strip(from, to) }),
             title,
         );
-        root.addEventListener("click", () => this.controls.toggleLink(this.model.links.get(linkKey(link))));
+        onPress(root, () => this.controls.toggleLink(this.model.links.get(linkKey(link))));
         this.links.set(linkKey(link), { root, title, delay });
         return root;
     }

@@ -30,6 +30,8 @@ export class ClassView {
         this.isCalled = false;
         /** The answer to the lecturer's last button. */
         this.answer = { text: "", isBad: false, countsRefusals: false };
+        /** Whether a button's payment waits for its answer. The buttons in the other window cannot know that. */
+        this.isPaying = false;
         byId("class-begin").addEventListener("click", () => this.forward());
         byId("latecomers").addEventListener("click", () => this.call(true));
         for (const id of ["class-code", "small-code"]) byId(id).append(svg("path"));
@@ -72,11 +74,16 @@ export class ClassView {
         ]);
         if (!controls.has(button)) return undefined;
         const [action, body] = controls.get(button);
+        const pays = action === "coins" || action === "cheat";
+        if (pays && this.isPaying) return undefined;
+
         this.answer = { text: "…", isBad: false, countsRefusals: false };
+        if (pays) this.isPaying = true;
         const answer = await model.source.control(action, body);
+        if (pays) this.isPaying = false;
+
         // A switch shows its effect by itself.
-        const done =
-            action === "coins" || action === "cheat" ? asSentence(told(answer.text ?? "…", answer.text_said)) : "";
+        const done = pays ? asSentence(told(answer.text ?? "…", answer.text_said)) : "";
         this.answer = {
             text: answer.ok ? done : refusal(answer),
             isBad: !answer.ok,

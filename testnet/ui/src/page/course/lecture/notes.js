@@ -4,6 +4,7 @@
 
 import { listen } from "./clicker.js";
 import { byId, duration, html, setAttribute, setText } from "../../common/dom.js";
+import { onPress } from "../../common/press.js";
 import { readNotes } from "./plan.js";
 import { letterOf } from "../class/votes.js";
 import { say, translate } from "../../common/words.js";
@@ -39,9 +40,8 @@ class Notes {
         for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (
             this.view.querySelectorAll("button[value]")
         )) {
-            button.addEventListener("click", () =>
-                button.closest("aside") ? this.send("class", { button: button.value }) : this.send(button.value),
-            );
+            if (button.closest("aside")) onPress(button, () => this.send("class", { button: button.value }));
+            else button.addEventListener("click", () => this.send(button.value));
         }
         listen((wish) => this.send(wish));
         window.addEventListener("message", ({ source, data }) => {
@@ -150,7 +150,7 @@ export function drawButtons(own, mute) {
     fill("notes-names", own.people, () =>
         own.people.map((name) => {
             const button = html("button", { type: "button" }, name);
-            button.addEventListener("click", () => mute(name));
+            onPress(button, () => mute(name));
             return html("li", {}, button);
         }),
     );

@@ -1,6 +1,6 @@
 // A network for the tests, and the little of a browser that the scripts need when they are loaded.
 
-globalThis.window = { matchMedia: () => ({ matches: false, addEventListener() {} }) };
+globalThis.window = { addEventListener() {}, matchMedia: () => ({ matches: false, addEventListener() {} }) };
 
 export const START = 1_700_000_000_000;
 
