@@ -10,6 +10,7 @@ mod lecture;
 mod measure;
 mod missions;
 mod payments;
+mod presses;
 mod room;
 mod rules;
 mod scenes;
