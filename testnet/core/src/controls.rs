@@ -23,7 +23,7 @@ use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 
 use crate::answer::{Answer, Obstacles};
-use crate::languages::LocalizedMessage;
+use crate::languages::{LocalizedMessage, decimal};
 use crate::refusal::Refusal;
 
 /// A control. `Who` stands for a node, a phone or a person: a name such as `node-1` or `alice`, or in a simulated
@@ -309,8 +309,11 @@ fn figure(number: f64) -> Value {
 }
 
 /// The amount as the user typed it, but shorter and with its unit. `max` stays.
-fn in_tally(typed: &str) -> String {
-    read_amount(typed).map_or_else(|_| typed.trim().to_owned(), |amount| format!("{} TALLY", amount.short()))
+fn in_tally(typed: &str) -> Value {
+    match read_amount(typed) {
+        Ok(amount) => json!(LocalizedMessage::new("number.tally", json!({ "n": decimal(&amount.short()) }))),
+        Err(_) => json!(typed.trim()),
+    }
 }
 
 /// Reads the `amount` of a control.

@@ -33,7 +33,7 @@ use std::sync::LazyLock;
 
 use intl_pluralrules::{PluralCategory, PluralRuleType, PluralRules};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use unic_langid::LanguageIdentifier;
 
 /// The files by the codes of their languages. The first one is complete and the others follow it, so it helps out where
@@ -151,6 +151,17 @@ impl LocalizedMessage {
 impl Display for LocalizedMessage {
     fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.in_language(&Language::all()[0]))
+    }
+}
+
+/// A number such as `2.5` as a value of a sentence, which each language writes with its own decimal separator. A JSON
+/// number would not keep all digits of an amount.
+pub fn decimal(number: &str) -> Value {
+    match number.split_once('.') {
+        Some((whole, fraction)) => {
+            json!(LocalizedMessage::new("number.decimal", json!({ "whole": whole, "fraction": fraction })))
+        }
+        None => json!(number),
     }
 }
 

@@ -72,8 +72,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
 
     // Elements and text; a person's circle; what the browser remembers; how to say a sentence, and a node's reasons.
     "common/dom.js" "common/face.js" "common/memory.js" "common/words.js" "common/refusals.js"
-    // One action for a double click.
-    "common/press.js"
+    // One action for a double click; the numbers that people type.
+    "common/press.js" "common/numbers.js"
     // The bytes of a block, and their hash.
     "common/rawblock.js" "common/sha256.js"
 

@@ -243,6 +243,7 @@ fn pay(class: &Class, tabs: &[Tab; 5]) {
     let attempts = [
         ("Bobby", "1", "type", "Hier heißt niemand „Bobby“"),
         ("Bob", "30", "type", "Münzen ausgeben, samt Gebühr"),
+        ("mia", "1.000", "type", "Schreibe 1000 oder 1."),
         ("mia", "0,5", "coin", "0,5 Münzen für Mia"),
     ];
     for (to, amount, screen, answer) in attempts {

@@ -1,10 +1,18 @@
 use serde_json::{Value, json};
 
-use super::{Action, in_tally};
+use super::Action;
+use crate::answer::Answer;
+use crate::languages::Language;
 
 fn text(control: &str, answer: Value) -> Value {
     let answer = serde_json::from_value(answer).expect("an answer");
     serde_json::from_str::<Action>(control).expect("a control").reply(&answer)["text"].take()
+}
+
+fn paid(amount: &str, language: &str) -> String {
+    let control = json!({ "action": "pay", "from": "alice", "to": "bob", "amount": amount });
+    let action: Action = serde_json::from_value(control).expect("a control");
+    action.said(&Answer::Done {}).in_language(Language::find(language).expect("a language"))
 }
 
 #[test]
@@ -31,7 +39,14 @@ fn the_answer_makes_a_sentence_more_exact() {
 #[test]
 fn every_form_of_an_amount_has_one_unit() {
     for typed in ["2.5", " 2.50000000 TALLY", "250000000notch"] {
-        assert_eq!(in_tally(typed), "2.5 TALLY", "{typed}");
+        assert_eq!(paid(typed, "en"), "alice paid 2.5 TALLY to bob", "{typed}");
     }
-    assert_eq!(in_tally("max "), "max");
+    assert_eq!(paid("max ", "en"), "alice paid max to bob");
+}
+
+#[test]
+fn a_german_sentence_has_a_decimal_comma() {
+    assert_eq!(paid("1.125", "de"), "alice hat 1,125 TALLY an bob gezahlt");
+    assert_eq!(paid("0.00000001", "de"), "alice hat 0,00000001 TALLY an bob gezahlt");
+    assert_eq!(paid("1000", "de"), "alice hat 1000 TALLY an bob gezahlt");
 }

@@ -753,6 +753,13 @@ export const de = {
     "pay.refused": "Der Knoten lehnt die Zahlung ab.",
     "pay.no-node": "Kein Knoten antwortet.",
 
+    "number.decimal": "{whole},{fraction}",
+    "number.tally": "{n} TALLY",
+    "number.unreadable": "„{text}“ ist keine Zahl. Schreibe zum Beispiel 1297,50.",
+    "number.ambiguous": "„{text}“ kann zwei Zahlen bedeuten. Schreibe {large} oder {small}.",
+    "number.too-exact": "„{text}“ hat zu viele Nachkommastellen. Der kleinste Schritt ist 0,00000001.",
+    "number.too-large": "„{text}“ ist zu groß.",
+
     "opened.node": "Knoten {node}",
     "opened.where": "Wo sie ist",
     "opened.seen": "Zuerst gesehen",

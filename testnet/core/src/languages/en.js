@@ -753,6 +753,13 @@ export const en = {
     "pay.refused": "The node refuses the payment.",
     "pay.no-node": "No node answers.",
 
+    "number.decimal": "{whole}.{fraction}",
+    "number.tally": "{n} TALLY",
+    "number.unreadable": "“{text}” is not a number. Write it like 1297.50.",
+    "number.ambiguous": "“{text}” can mean two numbers. Write {large} or {small}.",
+    "number.too-exact": "“{text}” has too many decimals. The smallest step is 0.00000001.",
+    "number.too-large": "“{text}” is too large.",
+
     "opened.node": "Node {node}",
     "opened.where": "Where it is",
     "opened.seen": "First seen",

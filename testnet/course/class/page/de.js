@@ -68,10 +68,14 @@ export const de = {
     "join.to": "Spitzname oder Adresse",
     "join.how-many": "Münzen",
     "join.not-paid.nobody": "Hier heißt niemand „{who}“.",
-    "join.not-paid.no-amount": "Gib eine Zahl ein, zum Beispiel 1,5.",
     "join.not-paid.too-much": "Du kannst {n|1 Münze|# Münzen} ausgeben, samt Gebühr.",
     "join.not-paid.too-little": "Das ist zu wenig für eine Zahlung.",
     "join.not-paid.other": "Dein Knoten nimmt diese Zahlung gerade nicht an. Versuch es nach dem nächsten Block.",
+
+    "number.unreadable": "„{text}“ ist keine Zahl. Schreibe zum Beispiel 1297,50.",
+    "number.ambiguous": "„{text}“ kann zwei Zahlen bedeuten. Schreibe {large} oder {small}.",
+    "number.too-exact": "„{text}“ hat zu viele Nachkommastellen. Der kleinste Schritt ist 0,00000001.",
+    "number.too-large": "„{text}“ ist zu groß.",
 
     "join.twice": "{who} gibt eine Münze zweimal aus.",
     "join.twice.why": "Dein Handy kannte die Zahlung an {kept} zuerst. Die an {refused} lehnt es ab.",

@@ -68,10 +68,14 @@ export const en = {
     "join.to": "Nickname or address",
     "join.how-many": "Coins",
     "join.not-paid.nobody": "Nobody here is called “{who}”.",
-    "join.not-paid.no-amount": "Type a number, such as 1.5.",
     "join.not-paid.too-much": "You can spend {n|1 coin|# coins}, with the fee.",
     "join.not-paid.too-little": "That is too little to send.",
     "join.not-paid.other": "Your node does not accept this payment now. Try again after the next block.",
+
+    "number.unreadable": "“{text}” is not a number. Write it like 1297.50.",
+    "number.ambiguous": "“{text}” can mean two numbers. Write {large} or {small}.",
+    "number.too-exact": "“{text}” has too many decimals. The smallest step is 0.00000001.",
+    "number.too-large": "“{text}” is too large.",
 
     "join.twice": "{who} spends one coin twice.",
     "join.twice.why": "Your phone heard of the payment to {kept} first, so it refuses the one to {refused}.",

@@ -2,6 +2,7 @@
 // Phones that cannot run a node still vote.
 
 import { byId, onceAFrame, setText } from "../../../ui/src/page/common/dom.js";
+import { readAmount } from "../../../ui/src/page/common/numbers.js";
 import { Phone } from "./phone.js";
 import { isRepeat } from "../../../ui/src/page/common/press.js";
 import { redraw } from "./redraw.js";
@@ -233,8 +234,9 @@ root.addEventListener("submit", (event) => {
         keep({ name: field("name") });
         join();
     } else {
-        phone.page.to = field("to");
-        pay(field("amount").replace(",", "."));
+        const { tally, problem } = readAmount(field("amount"));
+        Object.assign(phone.page, { to: field("to"), why: problem && "no_amount", problem });
+        if (!problem) pay(tally);
     }
     show(true);
 });

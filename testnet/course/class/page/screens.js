@@ -319,12 +319,12 @@ function whom({ view, neighbours }) {
  * @param {Record<string, any>} view
  * @param {Record<string, any>} page
  */
-function notPaid(view, { why, to }) {
+function notPaid(view, { why, to, problem: unreadable }) {
     if (why === "too_much")
         return [say("join.not-paid.too-much", { n: coins(view.spendable) }), maturing(view)].join(" ");
     const known = {
         nobody: say("join.not-paid.nobody", { who: to }),
-        no_amount: say("join.not-paid.no-amount"),
+        no_amount: unreadable,
         too_little: say("join.not-paid.too-little"),
     };
     return why ? (known[why] ?? say("join.not-paid.other")) : "";

@@ -12,6 +12,7 @@ use tally_primitives::keys::SecretKey;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_testnet_core::coins::{Coin, Maturity};
+use tally_testnet_core::languages::decimal;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{home, node_name};
 
@@ -247,7 +248,7 @@ impl People {
     /// Coins of the payer that are enough for a payment and its fee, the oldest first.
     pub fn select_coins(&self, world: &World, order: &Order, node: usize) -> Result<Vec<(OutPoint, Output)>, Refusal> {
         if order.amount < DUST_LIMIT {
-            return Err(Refusal::new("refusal.little", json!({ "least": DUST_LIMIT.to_string() })));
+            return Err(Refusal::new("refusal.little", json!({ "least": decimal(&DUST_LIMIT.to_string()) })));
         }
         let payer = self.person(order.from)?;
 
@@ -263,8 +264,11 @@ impl People {
             }
         }
 
-        let values =
-            json!({ "person": payer.name, "available": available.to_string(), "needed": order.amount.to_string() });
+        let values = json!({
+            "person": payer.name,
+            "available": decimal(&available.to_string()),
+            "needed": decimal(&order.amount.to_string()),
+        });
         Err(Refusal::new("refusal.poor", values).with_hint("hint.pay-less"))
     }
 

@@ -62,3 +62,36 @@ fn a_german_page_has_no_english_words() {
         room.browser.texts("#pay-answer.bad").concat().starts_with("So viel hat die Wallet nicht.")
     });
 }
+
+#[test]
+fn a_german_page_reads_and_writes_german_amounts() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    let field = "document.querySelector('#pay [name=amount]').value";
+    assert_eq!(room.browser.eval(field), "2.5");
+    room.visit(&format!("{}/?language=de", room.web));
+    assert_eq!(room.browser.eval(field), "2,5");
+
+    room.click("#do-pay");
+    room.browser.eval(&format!("{field} = '1.000'"));
+    room.click("#pay button");
+    let refusal = "„1.000“ kann zwei Zahlen bedeuten. Schreibe 1000 oder 1.";
+    assert_eq!(room.browser.texts("#pay-answer.bad"), [refusal]);
+
+    room.browser.eval(&format!("{field} = '1,125'"));
+    room.click("#pay button");
+    room.answered("#pay-answer");
+    let answer = room.browser.texts("#pay-answer").concat();
+    assert!(answer.contains(" 1,125 TALLY "), "{answer}");
+    let waiting: Vec<String> = room.net.client(0).call("getrawmempool", vec![]).expect("it answers");
+    assert_eq!(waiting.len(), 1, "the refused amount was not paid");
+
+    room.show("signature");
+    room.browser.eval("document.getElementById('signed-amount').value = '1.000'");
+    room.click("#sign-payment:enabled");
+    assert_eq!(room.browser.texts("#signature-verdict"), [refusal]);
+
+    room.browser.eval("document.getElementById('signed-amount').value = '2.5'");
+    room.click("#sign-payment");
+    room.sees("the signed amount", || room.browser.texts("#signed-for") == ["Alice hat signiert: 2,5 TALLY an Bob."]);
+    room.browser.no_complaints();
+}

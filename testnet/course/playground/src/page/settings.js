@@ -1,9 +1,13 @@
 // The form for a new network.
 
+import { readNumber } from "../../../../ui/src/page/common/numbers.js";
 import { reply } from "../../../../ui/src/page/details/controls.js";
 import { byId, html } from "../../../../ui/src/page/common/dom.js";
 import { PRESETS, sharesOf, someSeed } from "./presets.js";
 import { refusal, say } from "../../../../ui/src/page/common/words.js";
+
+/** The numbers in these fields can be in the thousands. */
+const LARGE_FIELDS = ["spacing", "delay", "seed"];
 
 export class SettingsForm {
     /** @param {import("./simulation.js").Simulation} simulation */
@@ -66,6 +70,13 @@ export class SettingsForm {
 
     async submit() {
         const data = new FormData(this.form);
+        // A field for numbers takes 1.000 for one in every language.
+        const problem = LARGE_FIELDS.map((name) => readNumber(String(data.get(name))).problem).find(Boolean);
+        if (problem) {
+            reply(byId("world-answer"), problem, "bad");
+            return;
+        }
+
         const number = (name) => Number(data.get(name));
         const answer = await this.simulation.world({
             nodes: number("nodes"),

@@ -2,9 +2,10 @@
 
 import { byId, html, setAttribute, setText, short } from "../common/dom.js";
 import { LIST, Links } from "./links.js";
+import { readAmount, writeAmount } from "../common/numbers.js";
 import { person } from "../state/money.js";
 import { onPress, onSubmit } from "../common/press.js";
-import { asSentence, figure, language, refusal, say, told } from "../common/words.js";
+import { asSentence, language, refusal, say, told } from "../common/words.js";
 
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
@@ -18,8 +19,8 @@ const PAYING = ["pay", "pay_with_fee", "bump"];
  */
 const UNPAID = { 2: "pay.unfit", 3: "pay.poor", 4: "pay.refused", 5: "pay.no-node" };
 
-/** A point or a comma, as the reader writes numbers. */
-const [, POINT] = figure(0.5);
+/** The form of Pay opens with this amount. */
+const USUAL_NOTCHES = 250_000_000n;
 
 export class Controls {
     /**
@@ -44,13 +45,14 @@ export class Controls {
         if (!this.allowed) reply(byId("network-answer"), say("controls.watch"), "");
         for (const fieldset of document.querySelectorAll("fieldset.control"))
             fieldset.toggleAttribute("disabled", !this.allowed);
+        byId("pay").querySelector("[name=amount]").setAttribute("value", writeAmount(USUAL_NOTCHES));
         this.form("pay", (data) => {
             const to = data.get("to") === "address" ? data.get("address") : data.get("to");
             const node = data.get("node");
             return {
                 from: data.get("from"),
                 to: to.trim(),
-                amount: data.get("amount").trim().replace(POINT, "."),
+                amount: amountToPay(data.get("amount")),
                 ...(node ? { node } : {}),
                 ...(data.has("fee_rate") ? { action: "pay_with_fee", ...chosenFee() } : {}),
             };
@@ -171,6 +173,18 @@ function done({ text, text_said: said, txid, hash, nobody_mines: isIdle }) {
     const what = txid && isIdle ? say("done.pay-waits", { what: told(text, said) }) : told(text, said);
     const id = txid ?? hash;
     return asSentence(id ? `${what}: ${short(id)}` : what);
+}
+
+/**
+ * The amount for the control, or `max` for all that the wallet has. Throws an error that says how to write it.
+ * @param {string} typed
+ */
+function amountToPay(typed) {
+    if (typed.trim().toLowerCase() === "max") return "max";
+
+    const { tally, problem } = readAmount(typed);
+    if (problem) throw new Error(problem);
+    return tally;
 }
 
 /**

@@ -93,7 +93,7 @@ fn pay_form() -> Markup {
                 label { span data-say="pay.from" {} " " select #pay-from name="from" required {} }
                 label { span data-say="pay.to" {} " " select #pay-to name="to" required {} }
                 label #pay-address-label hidden { span data-say="pay.address" {} " " input name="address" autocomplete="off" spellcheck="false" size="20"; }
-                label { "TALLY " input name="amount" inputmode="decimal" value="2.5" size="5" required; }
+                label { "TALLY " input name="amount" inputmode="decimal" size="5" required; }
                 label { span data-say="pay.through" {} " " select #pay-node name="node" {} }
                 label #pay-fee-label hidden { span data-say="pay.fee" {} " " select #pay-fee name="fee_rate" disabled {} }
                 button.primary type="submit" data-say="bar.pay" {}

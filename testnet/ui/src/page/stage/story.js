@@ -6,7 +6,7 @@ import { NOTCHES, amount, firstTxid, person, title, whereIs } from "../state/mon
 import { figureOf } from "./people.js";
 import { PayMore } from "./fees.js";
 import { rateInWords } from "../state/rush.js";
-import { say } from "../common/words.js";
+import { figure, say } from "../common/words.js";
 
 /** There is space for this many people. */
 const PEOPLE = 4;
@@ -78,7 +78,7 @@ export class Story {
         // An amount that changed is marked for a moment.
         const moved = Math.abs((money ?? 0) - (row.money ?? money ?? 0)) >= NOTCHES / 100;
         setAttribute(row.sum, "class", `sum${moved ? (money > row.money ? " up" : " down") : ""}`);
-        setAttribute(row.sum, "title", money === null ? null : `${money / NOTCHES} TALLY`);
+        setAttribute(row.sum, "title", money === null ? null : `${figure(money / NOTCHES, 8)} TALLY`);
         row.money = money;
         setText(row.sum, amount(money));
     }

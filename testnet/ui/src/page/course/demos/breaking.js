@@ -4,6 +4,7 @@
 import { byId, html, setAttribute, setText, short, zerosMarked } from "../../common/dom.js";
 import { Guess } from "./guess.js";
 import { minerName, person } from "../../state/money.js";
+import { readAmount, writeAmount } from "../../common/numbers.js";
 import { Draft } from "../../common/rawblock.js";
 import { whyRefused } from "../../common/refusals.js";
 import { search } from "../../common/sha256.js";
@@ -13,24 +14,8 @@ import { figure, refusal, say } from "../../common/words.js";
 const BLOCKS = 4;
 /** Hashes that can be computed between two frames. */
 const TRIES = 12_000;
-const NOTCHES = 100_000_000n;
-/** A point or a comma. */
-const [, POINT] = figure(0.5);
-const AMOUNT = /^(\d{1,10})(?:[.,](\d{0,8}))?$/;
-
-/** The notches of an amount that somebody types; null if it is none. */
-function readAmount(text) {
-    const [, whole, part = ""] = AMOUNT.exec(text.trim()) ?? [];
-    return whole === undefined ? null : BigInt(whole) * NOTCHES + BigInt(part.padEnd(8, "0"));
-}
-
-/** An amount with all its digits, for a field. */
-function writeAmount(notches) {
-    const part = String(notches % NOTCHES)
-        .padStart(8, "0")
-        .replace(/0{1,6}$/, "");
-    return `${notches / NOTCHES}${POINT}${part}`;
-}
+/** An amount has at least this many decimals, as on the stage. */
+const DECIMALS = 2;
 
 export class Breaking {
     /**
@@ -109,7 +94,7 @@ export class Breaking {
         const input = /** @type {HTMLInputElement} */ (
             html("input", { inputmode: "decimal", autocomplete: "off", size: 8 })
         );
-        input.value = writeAmount(draft.amount);
+        input.value = writeAmount(draft.amount, DECIMALS);
         const more = block.transactions - 2;
         const [prev, hash, nonce, state] = [html("dd"), html("dd"), html("dd"), html("p", { class: "state" })];
         const mine = /** @type {HTMLButtonElement} */ (html("button", { type: "button" }, say("break.mine")));
@@ -130,11 +115,12 @@ export class Breaking {
         const root = html("li", { "data-draft": block.height }, title, payments, rest, facts, state, mine);
         const cell = { draft, from, root, input, prev, hash, nonce, state, mine };
         input.addEventListener("input", () => {
-            const amount = readAmount(input.value);
-            setAttribute(input, "aria-invalid", amount === null ? "true" : null);
-            if (amount === null || amount === draft.amount) return;
-            draft.amount = amount;
-            this.say("");
+            const { notches, problem } = readAmount(input.value);
+            setAttribute(input, "aria-invalid", problem ? "true" : null);
+            this.say(problem && input.value ? problem : "", Boolean(problem));
+            if (problem) return;
+
+            draft.amount = notches;
             this.draw();
         });
         mine.addEventListener("click", () => this.mine(this.cells.indexOf(cell)));
@@ -281,7 +267,7 @@ export class Breaking {
         if (this.changed.length === 0) {
             const { input, draft } = cells[Math.min(1, cells.length - 1)];
             // A miner may take less than the reward, but never more.
-            input.value = draft.position > 0 ? `1${input.value}` : writeAmount(draft.amount / 10n);
+            input.value = draft.position > 0 ? `1${input.value}` : writeAmount(draft.amount / 10n, DECIMALS);
             input.dispatchEvent(new Event("input"));
         } else if (this.source.allowed && (this.asked === "" || (broken < 0 && this.asked !== this.state)))
             this.offer();

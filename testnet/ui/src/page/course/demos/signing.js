@@ -1,6 +1,7 @@
 // A signature: Alice signs a payment, somebody changes it, and a node says whether it would accept it. Nothing is sent.
 
 import { byId, html, setAttribute, setText } from "../../common/dom.js";
+import { readAmount, writeAmount } from "../../common/numbers.js";
 import { person } from "../../state/money.js";
 import { whyRefused } from "../../common/refusals.js";
 import { refusal, say } from "../../common/words.js";
@@ -42,9 +43,9 @@ export class Signing {
         return this.model.wallets[1]?.name;
     }
 
-    /** The payment as the form has it. */
+    /** The payment as the form has it. It has no amount if the field cannot be read. */
     get wanted() {
-        return { to: this.to.value, amount: this.amount.value.trim().replace(",", ".") };
+        return { to: this.to.value, amount: readAmount(this.amount.value).tally };
     }
 
     /** Fills in the people as soon as they are known. */
@@ -76,7 +77,8 @@ export class Signing {
         byId("signature-digits").replaceChildren(...groups.map((group) => html("span", {}, group)));
         const isSame = signed?.to === wanted.to && signed?.amount === wanted.amount;
         setAttribute(byId("signature-digits"), "class", `groups${signed && !isSame ? " other" : ""}`);
-        const values = { name: person(this.payer, "–"), to: person(signed?.to), amount: signed?.amount };
+        const amount = signed && writeAmount(signed.notches);
+        const values = { name: person(this.payer, "–"), to: person(signed?.to), amount };
         setText(byId("signed-for"), signed ? say("signature.for", values) : say("signature.none", values));
     }
 
@@ -94,6 +96,12 @@ export class Signing {
 
     /** Sends a control, with the buttons off. Returns null after a refusal. */
     async send(action, body) {
+        const { problem } = readAmount(this.amount.value);
+        if (problem) {
+            this.tell(problem, false);
+            return null;
+        }
+
         this.isBusy = true;
         this.tell("…", null);
         this.draw();
@@ -106,10 +114,11 @@ export class Signing {
     /** Has somebody sign the payment. Only the payer's wallet has the key. */
     async sign(name) {
         const { wanted, payer } = this;
+        const { notches } = readAmount(this.amount.value);
         const answer = await this.send("sign", { from: payer, ...wanted, by: name });
         if (answer?.refused) this.tell(say("signature.noKey", { name: person(name), payer: person(payer) }), false);
         else if (answer) {
-            this.signed = { ...wanted, ...answer };
+            this.signed = { ...wanted, ...answer, notches };
             this.steps.asked = false;
             this.tell("", null);
         }
