@@ -2,10 +2,8 @@
 
 mod amount_column;
 mod amounts;
-mod candidates;
 mod cells;
 mod columns;
-mod recipient_column;
 mod table;
 mod titles;
 mod words;
@@ -34,6 +32,7 @@ use words::{NOTCH, TOTAL, has_word};
 const MAX_TABLE_BYTES: u64 = 8 << 20;
 
 const TOO_MANY_CELLS: &str = "more cells than columns: put a cell with a comma or semicolon in quotation marks";
+const OTHER_AMOUNT: &str = "the link asks for another amount than the row: correct one of them";
 const NAME_COLUMNS: &str = "name the columns in a first line, such as address,amount,label";
 
 /// An error names at most this many wrong lines.
@@ -53,9 +52,10 @@ fn parse(text: &str, params: &Params, owners: &Owners, notices: &Notices) -> Res
         return Err("it has no recipients: each line needs an address and an amount".to_owned());
     }
 
-    let named =
-        |row: &TableRow| Columns::named(row, &sheet.rows, owners, notices).map_err(|problem| row.error(problem));
-    let columns = sheet.heading.as_ref().map_or(Ok(Columns::USUAL), named)?;
+    let columns = match &sheet.heading {
+        Some(heading) => Columns::named(heading, &sheet.rows, owners).map_err(|problem| heading.error(problem))?,
+        None => Columns::USUAL,
+    };
     let amounts = Vec::from_iter(sheet.rows.iter().map(|row| columns.amount.map_or("", |index| row.cell(index))));
     sheet.skip_titles(columns.is_in_notches || amounts.iter().all(|amount| has_word(amount, &[NOTCH])), notices)?;
 
@@ -65,7 +65,8 @@ fn parse(text: &str, params: &Params, owners: &Owners, notices: &Notices) -> Res
     let payee = |row: &TableRow, amount: &str, earlier: &[Payee]| {
         check_layout(row, &sheet)?;
         let request = read_recipient(row.cell(columns.address), params, names)?;
-        columns.check_names(row, &request.address, owners, notices)?;
+        columns.check_names(row, &request.address, owners)?;
+
         let amount = match amount {
             "" => SendAmount::Exactly(request.amount.ok_or("there is no amount")?),
             text => read_amount(text, notation)?,
@@ -75,6 +76,7 @@ fn parse(text: &str, params: &Params, owners: &Owners, notices: &Notices) -> Res
 
         let has_max = || earlier.iter().any(|other| other.amount == SendAmount::Max);
         match amount {
+            _ if request.amount.is_some_and(|asked| amount != SendAmount::Exactly(asked)) => Err(OTHER_AMOUNT.into()),
             SendAmount::Exactly(amount) if amount < DUST => Err(PaymentError::Dust { amount }.to_string()),
             SendAmount::Max if has_max() => Err(PaymentError::SeveralMax.to_string()),
             _ => Ok(Payee { address: request.address, amount, label, requested: request.amount }),

@@ -1,93 +1,90 @@
-//! Finds the column of the amounts.
+//! Finds the column of the amounts. An unknown word refuses the table, and never pays.
+//!
+//! A single column headed only by its unit is the amount. Otherwise exactly one column must have a heading for amounts,
+//! and no other column of numbers may be money.
 
-use tally_primitives::payment_request::PaymentRequest;
+use super::cells::{Column, has_any_unit, looks_like_number};
+use super::words::{AMOUNT, CURRENCY, DUE, HARMLESS, IDENTIFIER, NAME, NOT_MONEY, NOTCH, NOTE, PEOPLE, PERSON};
+use super::words::{QUANTITY, TOTAL, WAGE, WEEKDAY, has_date, has_only, has_word, is_among, names_currency, words};
 
-use super::candidates::{Column, Fit, decide};
-use super::cells::{has_any_unit, looks_like_number};
-use super::words::{AMOUNT, CURRENCY, HARMLESS, IDENTIFIER, NAME, NOTCH, NOTE, ORIGIN, PAYER, QUANTITY};
-use super::words::{RECIPIENT, TOTAL, count_others, has_date, has_word, names_currency, words};
-use crate::program::Notices;
+/// `None` if the amounts can only be in the links.
+pub fn find_amounts(columns: &[Column], has_links: bool) -> Result<Option<usize>, String> {
+    let is_unit = |column: &&Column| column.heading == "TALLY" || column.heading.eq_ignore_ascii_case("notches");
+    match Vec::from_iter(columns.iter().filter(is_unit))[..] {
+        [] => {}
+        [only] => return Ok(Some(only.index)),
+        _ => return Err("several columns are called 'TALLY' or 'notches': call the wrong ones 'note'".to_owned()),
+    }
 
-pub fn find_amounts(columns: &[Column], recipients: &Column, notices: &Notices) -> Result<Option<usize>, String> {
-    let has_links = recipients.has(|cell| cell.parse::<PaymentRequest>().is_ok_and(|link| link.amount.is_some()));
-    let is_payable = |heading: &str| ["to pay", "payout", "net", "wage", "salary"].contains(&&*heading.to_lowercase());
-    let is_candidate = |column: &&Column| match fit_as_amount(column) {
-        Fit::RuledOut => false,
-        _ if has_links && names_other_quantity(column.heading) => false,
-        Fit::Unknown if !has_links && has_numbers(column) => true,
-        _ => column.has(looks_like_number) || has_word(column.heading, &[AMOUNT]) || is_payable(column.heading),
-    };
-    let chosen = decide(columns.iter().filter(is_candidate).collect(), fit_as_amount, "amount")?;
-    let ruled_out = || columns.iter().find(|column| !has_links && column.has(looks_like_number));
-    let Some(column @ Column { heading, .. }) = chosen.or_else(ruled_out) else { return Ok(None) };
+    let numbers = Vec::from_iter(columns.iter().filter(|column| is_for_numbers(column)));
+    let figures = Vec::from_iter(numbers.iter().copied().filter(|column| !is_reference(column.heading)));
+    let money = Vec::from_iter(figures.iter().copied().filter(|column| may_be_money(column)));
+    if let [only] = money[..]
+        && names_amounts(only.heading, columns)
+    {
+        // Beside a quantity or another currency, a wage may be that for one hour, or in euros.
+        let is_plain = has_word(only.heading, &[AMOUNT]) && !has_date(only.heading);
+        if is_plain || (figures.len() == 1 && !has_links) {
+            return Ok(Some(only.index));
+        }
+    }
 
-    // A total has the unit of its parts. Any further word or number may be a unit that the wallet does not know.
-    let is_bare = words(heading).len() == 1 || count_others(heading, &[AMOUNT, HARMLESS]) == 0;
+    if numbers.is_empty() || (has_links && figures.iter().all(|column| names_other_unit(column.heading))) {
+        return Ok(None);
+    }
+
+    let named = Vec::from_iter(numbers.iter().map(|column| column.name())).join(" or ");
+    let has_notches = numbers.iter().any(|column| has_word(column.heading, &[NOTCH]));
+    let or_notches = if has_notches { ", or 'notches' if they are in notches" } else { "" };
+    let or_links = if has_links { ". If the links have them, call it 'note'" } else { "" };
+    Err(format!("the amounts are unclear: if {named} has them in TALLY, call it 'TALLY'{or_notches}{or_links}"))
+}
+
+/// By its cells, or by its heading if they are all mistyped. A postal address may begin with a number too.
+fn is_for_numbers(column @ Column { heading, .. }: &Column) -> bool {
+    let has_units = column.has(has_any_unit) && !has_word(heading, &["address adresse"]);
+    column.has(looks_like_number) || has_units || has_word(heading, &[AMOUNT]) || is_wage(heading)
+}
+
+/// Whether a heading is for ids, dates or notes, such as "student ID". "Paid to date" is not.
+fn is_reference(heading: &str) -> bool {
+    match words(heading).last().map(String::as_str) {
+        Some("date") => !has_word(heading, &["to"]),
+        Some("id" | "no" | "nr") => !has_word(heading, &[AMOUNT]),
+        _ => has_only(heading, &[IDENTIFIER, NOTE, NAME]),
+    }
+}
+
+/// Numbers may be TALLY, unless their heading says that they are something else. A first column may count the rows.
+fn may_be_money(&Column { index, heading, .. }: &Column) -> bool {
+    if has_word(heading, &[AMOUNT, DUE]) || has_only(heading, &[HARMLESS]) {
+        return !(names_other_unit(heading) && has_only(heading, &[AMOUNT, "all in en", QUANTITY, CURRENCY]));
+    }
+
+    let last_word = words(heading).pop().unwrap_or_default();
+    let is_something_else = has_only(heading, &[QUANTITY, IDENTIFIER, NOTE, PERSON, PEOPLE, WEEKDAY, NOT_MONEY])
+        || ["number", "nummer", "name"].iter().any(|ending| last_word.ends_with(ending))
+        || (heading.contains(['%', '#']) && !heading.contains(char::is_numeric));
+    !(is_something_else || names_currency(heading) || (index == 0 && heading.is_empty()))
+}
+
+/// Any further word or number may be a unit that the wallet does not know. A total has the unit of its parts.
+fn names_amounts(heading: &str, columns: &[Column]) -> bool {
+    let is_known = is_wage(heading) || (has_word(heading, &[AMOUNT]) && has_only(heading, &[AMOUNT, HARMLESS]));
+    let has_factor = heading.contains("000") || (heading.contains(char::is_numeric) && !has_date(heading));
+    let has_two_units = has_word(heading, &["tally"]) && has_word(heading, &[NOTCH]);
+
     let is_foreign = |cell: &str| looks_like_number(cell) && names_currency(cell);
     let has_foreign_part = columns.iter().any(|part| names_currency(part.heading) || part.has(is_foreign));
-    let is_in_tally = match fit_as_amount(column) {
-        Fit::Plain => count_others(heading, &[TOTAL]) > 0 || !has_foreign_part,
-        _ if has_links => {
-            return Err(format!("both the links and '{heading}' may be the amount: call it 'amount' or 'note'"));
-        }
-        _ if heading.is_empty() || names_other_quantity(heading) => false,
-        fit => fit > Fit::RuledOut && is_bare && !has_unclear_unit(heading),
-    };
-    if !is_in_tally {
-        return Err(format!("the column '{heading}' may not hold amounts of TALLY: if it does, call it 'amount'"));
-    }
-    if !has_word(heading, &[AMOUNT]) {
-        notices.note(format_args!("the column '{heading}' is read as amounts of TALLY"));
-    }
-    Ok(Some(column.index))
+    let is_foreign_total = has_word(heading, &[TOTAL]) && has_only(heading, &[TOTAL, HARMLESS]) && has_foreign_part;
+    is_known && !(names_other_unit(heading) || has_factor || has_two_units || is_foreign_total)
 }
 
-/// The wallet cannot know what the other numbers mean: in `total,paid,outstanding`, the owner may want the last.
-pub fn note_unpaid_numbers(paid: Option<&Column>, others: &[Column], notices: &Notices) {
-    let unpaid = Vec::from_iter(others.iter().filter(|column| has_numbers(column)).map(describe));
-    if unpaid.is_empty() {
-        return;
-    }
-
-    let paid = paid.map_or_else(|| "the links".to_owned(), describe);
-    notices.note(format_args!("the wallet pays the amounts in {paid}, not the numbers in {}", unpaid.join(" or ")));
+fn is_wage(heading: &str) -> bool {
+    let words = words(heading);
+    words == ["to", "pay"] || is_among(&words.join(" "), &[WAGE])
 }
 
-fn describe(column: &Column) -> String {
-    match column.heading {
-        "" => format!("column {}", column.index + 1),
-        heading => format!("'{heading:.80}'"),
-    }
-}
-
-/// A postal address may begin with a number too.
-fn has_numbers(column: &Column) -> bool {
-    column.has(looks_like_number) || (column.has(has_any_unit) && !has_word(column.heading, &[RECIPIENT]))
-}
-
-fn fit_as_amount(&Column { heading, .. }: &Column) -> Fit {
-    let has_only = |lists: &[&str]| has_word(heading, lists) && count_others(heading, lists) == 0;
-    let names_amount = has_word(heading, &[AMOUNT]) && !has_word(heading, &["date"]);
-
-    if !names_amount && (has_word(heading, &["id no nr date"]) || has_only(&[IDENTIFIER, NOTE, NAME, PAYER, ORIGIN])) {
-        Fit::RuledOut
-    } else if names_other_quantity(heading) && has_only(&[AMOUNT, "all in en", QUANTITY, CURRENCY]) {
-        // It is never paid, but stays a candidate: beside `hours`, a `wage` may be that for one hour.
-        Fit::Unknown
-    } else if names_amount && has_only(&[AMOUNT, HARMLESS]) && !has_date(heading) && !has_unclear_unit(heading) {
-        Fit::Plain
-    } else if names_amount || has_only(&[HARMLESS]) || has_word(heading, &["net netto payable payout owed due"]) {
-        Fit::Possible
-    } else {
-        Fit::Unknown
-    }
-}
-
-fn names_other_quantity(heading: &str) -> bool {
-    heading.contains(['%', '#']) || has_word(heading, &[QUANTITY]) || names_currency(heading) || heading == "Sat"
-}
-
-fn has_unclear_unit(heading: &str) -> bool {
-    let has_factor = heading.contains("000") || (heading.contains(char::is_numeric) && !has_date(heading));
-    has_factor || (has_word(heading, &["tally"]) && has_word(heading, &[NOTCH]))
+fn names_other_unit(heading: &str) -> bool {
+    heading.contains(['%', '#']) || has_word(heading, &[QUANTITY]) || names_currency(heading)
 }

@@ -3,6 +3,7 @@
 
 use tally_primitives::units::Amount;
 
+use super::cells::is_whole_number;
 use super::words::{NOTCH, has_word};
 use crate::payments::plan::SendAmount;
 use crate::program::options::parse_send_amount;
@@ -23,7 +24,8 @@ pub struct Notation {
 pub fn read_amount(text: &str, notation: Notation) -> Result<SendAmount, String> {
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let number = number.trim_end();
-    if !is_number(number) || format!("1{unit}").parse::<Amount>().is_err() {
+    let is_number = is_whole_number(&number.replace(POINTS, "").replace(GAPS, ""));
+    if !is_number || format!("1{unit}").parse::<Amount>().is_err() {
         // This is `max`, or it has another fault than its separators.
         return parse_send_amount(text);
     }
@@ -62,11 +64,6 @@ fn explain_readings(text: &str, number: &str, digits: &Digits<'_>, is_in_notches
     }
 }
 
-fn is_number(text: &str) -> bool {
-    let digits = text.replace(POINTS, "").replace(GAPS, "");
-    !digits.is_empty() && digits.bytes().all(|digit| digit.is_ascii_digit())
-}
-
 /// A number without its separators.
 struct Digits<'a> {
     whole: String,
@@ -100,7 +97,7 @@ fn without_thousands_separators(whole: &str) -> Option<String> {
     let Some(separator) = whole.chars().find(|sign| !sign.is_ascii_digit()) else { return Some(whole.to_owned()) };
     let (first, rest) = whole.split_once(separator)?;
 
-    let is_group = |group: &str| group.len() == 3 && group.bytes().all(|digit| digit.is_ascii_digit());
+    let is_group = |group: &str| group.len() == 3 && is_whole_number(group);
     let is_grouped = (1..=3).contains(&first.len()) && !first.starts_with('0') && rest.split(separator).all(is_group);
     is_grouped.then(|| whole.replace(separator, ""))
 }

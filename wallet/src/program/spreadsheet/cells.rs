@@ -1,13 +1,46 @@
-//! What a cell looks like, also if it is mistyped.
+//! What the cells of a column look like, also if they are mistyped.
 
 use tally_primitives::names::Names;
 use tally_primitives::payment_request::PaymentRequest;
 
+use super::table::TableRow;
 use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};
 use crate::program::options::parse_send_amount;
 
 /// A shorter word is not an address, even a mistyped one.
 const SHORTEST_ADDRESS: usize = 30;
+
+pub struct Column<'a> {
+    pub index: usize,
+    pub heading: &'a str,
+    /// One for each row, also if it is empty.
+    pub cells: Vec<&'a str>,
+    /// Whether any cell is an address or a link, even a mistyped one.
+    pub has_addresses: bool,
+    pub has_known_names: bool,
+}
+
+impl<'a> Column<'a> {
+    pub fn new(index: usize, heading: &'a TableRow, rows: &'a [TableRow], names: &Names) -> Column<'a> {
+        let cells = Vec::from_iter(rows.iter().map(|row| row.cell(index)));
+        let has_addresses = cells.iter().any(|cell| looks_like_address(cell));
+        let has_known_names = cells.iter().any(|cell| is_known_name(cell, names));
+        Column { index, heading: heading.cell(index), cells, has_addresses, has_known_names }
+    }
+
+    pub fn filled_cells(&self) -> impl Iterator<Item = &'a str> {
+        self.cells.iter().copied().filter(|cell| !cell.is_empty())
+    }
+
+    pub fn has(&self, is_such: impl Fn(&str) -> bool) -> bool {
+        self.filled_cells().any(is_such)
+    }
+
+    /// What an error calls the column.
+    pub fn name(&self) -> String {
+        if self.heading.is_empty() { format!("column {}", self.index + 1) } else { format!("'{:.80}'", self.heading) }
+    }
+}
 
 pub fn is_known_name(cell: &str, names: &Names) -> bool {
     cell.parse().is_ok_and(|name| !names.addresses_of(&name).is_empty())

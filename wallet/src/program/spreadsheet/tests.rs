@@ -1,3 +1,4 @@
+mod amount_column;
 mod columns;
 mod generated;
 
@@ -67,16 +68,7 @@ fn columns_are_found_by_their_headings() {
 fn unclear_columns_are_refused() {
     let anna = address(1);
     for (text, message) in [
-        (format!("address,amount,amount\n{anna},1,2"), "both 'amount' and 'amount' may be the amount"),
-        (format!("address,amount,notches\n{anna},1,200"), "both 'amount' and 'notches'"),
-        (format!("Adresse;Beleg;Lohn\n{anna};417;2,5"), "both 'Beleg' and 'Lohn'"),
         (format!("old,new,amount\n{anna},{},1", address(2)), "both 'old' and 'new' may be the address"),
-        (format!("address,amount (EUR)\n{anna},1"), "'amount (EUR)' may not hold amounts of TALLY"),
-        (format!("address,amount in €\n{anna},1"), "may not hold amounts of TALLY"),
-        (format!("address,satoshis\n{anna},1000"), "may not hold amounts of TALLY"),
-        (format!("address,label\n{anna},2024"), "may not hold amounts of TALLY"),
-        (format!("link,room\ntallystick:{anna}?amount=2.5,2024"), "both the links and 'room'"),
-        (format!("address,invoice\n{anna},417"), "may not hold amounts of TALLY"),
         (format!("address,amount,unit\n{anna},1000,notches"), "names another unit"),
         (format!("address,notches\n{anna},1000.5"), "not a whole number of notches"),
         (format!("{anna},417,2.5"), "both '417' and '2.5' may be the amount"),
@@ -209,7 +201,7 @@ fn a_title_with_another_unit_is_refused() {
         assert!(error.starts_with("line 2: the title '"), "{title}: {error}");
     }
 
-    for headings in ["address,amount,All amounts in EUR", "Payroll in EUR,March"] {
+    for headings in ["address,amount,All amounts in EUR", "Payroll in EUR,amount"] {
         assert!(paid(&format!("{headings}\n{anna},250")).unwrap_err().starts_with("line 1: the title '"), "{headings}");
     }
 

@@ -33,6 +33,10 @@ impl Sheet {
         tops.extend(SEPARATORS.into_iter().flat_map(|other| read_rows(text, Some(other), MAX_TOP_ROWS)));
         let Some((separator, index)) = find_heading(&tops, names) else {
             let Table { separator, rows } = read_rows(text, None, max_payments + 1)?;
+            let is_list = rows.iter().all(|row| row.cells.len() == 1);
+            if is_list && rows.iter().position(|row| has_recipient(row, names)) > Some(0) {
+                return Err("it has only one column: add one for the amounts, and call it 'TALLY'".to_owned());
+            }
             return Ok(Sheet { separator, titles: Vec::new(), heading: None, rows });
         };
 

@@ -8,6 +8,9 @@ pub const RECIPIENT: &str = "address adresse adres direccion indirizzo endereco 
 pub const ACCOUNT: &str = "wallet account konto link";
 pub const NAME: &str = "name nom nombre nome naam";
 pub const PERSON: &str = "who person user employee student member";
+/// These never choose the column of the recipients, but a name below them must fit its row.
+pub const PEOPLE: &str = "names people employees students members recipient recipients payee payees worker \
+                          participant customer empfanger vorname mitarbeiter teilnehmer schuler mitglied kunde wer";
 pub const PAYER: &str = "sender senders sending payer debtor debit absender absenderadresse zahler auftraggeber \
                          expediteur payeur remitente mittente отправитель";
 /// These say where something comes from: the money, or only the text in a cell.
@@ -16,18 +19,24 @@ pub const POSSESSIVE: &str = "s of";
 pub const NOTE: &str = "label note comment description notiz";
 pub const AMOUNT: &str = "amount amounts value sum total tally notch notches betrag summe montant importe monto \
                           cantidad importo valor bedrag kwota сумма 金额 金額";
+/// Each of these is a heading for amounts if it is the only word.
+pub const WAGE: &str = "wage wages salary payout net reward lohn gehalt auszahlung netto gesamt gesamtbetrag";
+pub const DUE: &str = "net netto payable payout owed due";
 /// These do not change the meaning of a heading, as in "amount to pay".
 pub const HARMLESS: &str = "all in en to pay payment payout send due owed invoice";
 pub const IDENTIFIER: &str = "invoice rechnung facture factura order number no nr id reference ref date day year";
 /// The amount may follow from these numbers, but they are not the amount.
-pub const QUANTITY: &str = "fee tax vat balance quantity qty items days week hours percent";
+pub const QUANTITY: &str = "quantity qty items days week hours percent";
+/// Further words for ids, dates, notes and quantities. They count only beside a plain heading such as "amount".
+pub const NOT_MONEY: &str = "phone zip street datum jahr sat memo notes comments bemerkung verwendungszweck count \
+                             units item shifts weeks minutes hrs worked of anzahl menge stunden tage";
 pub const TOTAL: &str = "total totals subtotal sum summe gesamt gesamtsumme zwischensumme insgesamt totale totaal \
                          somme suma razem итого всего 合计 总计";
 pub const NOTCH: &str = "notch notches";
 pub const UNIT: &str = "unit currency einheit wahrung devise moneda";
 pub const CURRENCY: &str = "eur euro euros usd dollar dollars gbp chf btc sats satoshi satoshis cent cents mtally";
 const LESSON: &str = "course class seminar lecture lesson workshop tutorial lab club meetup quiz exam project kurs";
-const WEEKDAY: &str = "mon tue wed thu fri sun monday tuesday wednesday thursday friday saturday sunday";
+pub const WEEKDAY: &str = "mon tue wed thu fri sun monday tuesday wednesday thursday friday saturday sunday";
 const MONTH: &str = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july august \
                      september october november december";
 
@@ -50,6 +59,11 @@ pub fn is_among(word: &str, lists: &[&str]) -> bool {
 
 pub fn has_word(text: &str, lists: &[&str]) -> bool {
     words(text).iter().any(|word| is_among(word, lists))
+}
+
+/// Whether a text has a word of these lists, and no other word apart from a date.
+pub fn has_only(text: &str, lists: &[&str]) -> bool {
+    has_word(text, lists) && count_others(text, lists) == 0
 }
 
 /// The words that are neither in these lists nor part of a date.

@@ -9,24 +9,13 @@ use crate::program::Notices;
 
 /// The label of the payment.
 #[track_caller]
-fn pay_bob(table: &str) -> Result<Option<String>, String> {
-    let notices = Notices::default();
-    notices.collect(|| pay_bob_with(table, &notices)).0
-}
-
-#[track_caller]
-fn notices_of(table: &str) -> Vec<String> {
-    let notices = Notices::default();
-    notices.collect(|| pay_bob_with(table, &notices).expect(table)).1
-}
-
-#[track_caller]
-fn pay_bob_with(table: &str, notices: &Notices) -> Result<Option<String>, String> {
+pub fn pay_bob(table: &str) -> Result<Option<String>, String> {
     let names = Names(vec![("alice".parse().unwrap(), address(1)), ("bob".parse().unwrap(), address(2))]);
     let text =
         table.replace('|', "\n").replace("ALICE", &address(1).to_string()).replace("BOB", &address(2).to_string());
 
-    let payees = parse(&text, &Params::devnet(), &names.into(), notices)?;
+    let notices = Notices::default();
+    let payees = notices.collect(|| parse(&text, &Params::devnet(), &names.into(), &notices)).0?;
     let [payee] = &payees[..] else { panic!("{table}: {payees:?}") };
     assert_eq!((&payee.address, payee.amount), (&address(2), SendAmount::Exactly("5".parse().unwrap())), "{table}");
     Ok(payee.label.as_ref().map(ToString::to_string))
@@ -44,17 +33,15 @@ fn clear_tables_are_paid() {
         "name,pay to,amount|alice,bob,5",
         "name,amount,note|bob,5,alice",
         "department,employee,amount to pay|Sales,bob,5",
-        "Name,Wallet,amount|alice,BOB,5",
+        "Name,Wallet,amount|carol,BOB,5",
         "email address,wallet,amount|bob@example.org,BOB,5",
-        "address,price,total|BOB,1,5",
-        "address,base pay,bonus,total|BOB,4,1,5",
         "address,amount (EUR),amount (TALLY)|BOB,9,5",
-        "address,total hours,tax amount,amount|BOB,8,1,5",
+        "address,total hours,amount|BOB,8,5",
         "address,to pay|BOB,5",
         "address,salary,pay period|BOB,5,May",
         "SenderWallet,ReceiverName,amount|ALICE,bob,5",
         "received from,received by,amount|ALICE,bob,5",
-        "No.,Kto,Nagroda|1,bob,5",
+        "No.,Kto,Kwota|1,bob,5",
         "address,note to recipient,amount|BOB,ALICE,5",
         "to,From user wallet,amount|BOB,ALICE,5",
     ] {
@@ -94,7 +81,7 @@ fn a_unit_in_a_cell_counts() {
         ("address,amount,|BOB,7,EUR", "'EUR' names another unit"),
         ("address,amount,|BOB,7,ＥＵＲ", "names another unit"),
         ("BOB,600,notches", "'notches' may be a unit"),
-        ("address,price,total|BOB,€3,6", "'total' may not hold amounts"),
+        ("address,price,total|BOB,€3,6", "the amounts are unclear"),
     ] {
         let error = pay_bob(table).expect_err(table);
         assert!(error.contains(message), "{table}: {error}");
@@ -107,11 +94,13 @@ fn a_unit_in_a_cell_counts() {
 }
 
 #[test]
-fn a_number_with_any_unit_is_a_candidate() {
-    let error = pay_bob("address,reward,rank|BOB,5 coins,7").unwrap_err();
-    assert!(error.contains("both 'reward' and 'rank'"), "{error}");
-
-    for table in ["address,amount,due,item|BOB,5,30 days,2 books", "address,reward,when,who|BOB,5,2 Jan,Max Born"] {
+fn not_every_text_with_digits_is_money() {
+    for table in [
+        "address,amount,item|BOB,5,2 books",
+        "address,reward,when,who|BOB,5,2 Jan,Max Born",
+        "Vorname,Adresse,Betrag|Max,BOB,5",
+        "date,postal address,wallet,amount|2027-01-02,12 High Street,BOB,5",
+    ] {
         pay_bob(table).expect(table);
     }
 }
@@ -143,15 +132,19 @@ fn a_recipient_beside_a_bare_address_is_its_label() {
 
 #[test]
 fn a_name_for_another_address_names_its_row() {
-    for headings in ["recipient,address", "payee,wallet", "Recipient name,Recipient address"] {
+    for headings in [
+        "recipient,address",
+        "Recipient name,Recipient address",
+        "Name,Wallet",
+        "student,address",
+        "Mitarbeiter,Adresse",
+    ] {
         let error = pay_bob(&format!("{headings},amount|carol,BOB,5|bob,ALICE,5")).expect_err(headings);
         assert!(error.starts_with("line 3: 'bob' is this wallet's name for another address"), "{error}");
     }
 
     // Two people may have one name.
-    let [warning] = &notices_of("name,address,amount|alice,BOB,5")[..] else { panic!("one warning") };
-    assert!(warning.starts_with("warning: line 2: 'alice' is this wallet's name for another"), "{warning}");
-    assert!(notices_of("label,address,amount|alice,BOB,5").is_empty());
+    assert_eq!(pay_bob("label,address,amount|alice,BOB,5"), Ok(Some("alice".to_owned())));
 }
 
 #[test]
@@ -186,18 +179,6 @@ fn a_remark_on_addresses_never_pays_the_names() {
 }
 
 #[test]
-fn a_note_names_the_numbers_that_are_not_paid() {
-    let note = |paid: &str, others: &str| {
-        [format!("note: the wallet pays the amounts in {paid}, not the numbers in {others}")]
-    };
-
-    assert_eq!(notices_of("address,Total,Paid,Outstanding|BOB,5,4,1"), note("'Total'", "'Paid' or 'Outstanding'"));
-    assert_eq!(notices_of("address,amount,|BOB,5,7 coins"), note("'amount'", "column 3"));
-    assert_eq!(notices_of("link,invoice|tallystick:BOB?amount=5,417"), note("the links", "'invoice'"));
-    assert!(notices_of("date,address,wallet,amount|2027-01-02,12 High Street,BOB,5").is_empty());
-}
-
-#[test]
 fn unclear_tables_are_refused() {
     for (table, message) in [
         ("from,amount|alice,5", "no column has recipients"),
@@ -205,30 +186,18 @@ fn unclear_tables_are_refused() {
         ("name,to,amount|alice,bbo,5", "'bbo' is not an address"),
         ("name,to,amount|alice,808,5", "'808' is not an address"),
         ("name,wallet,amount|alice,BOBx,5", "line 2: "),
-        ("address,amount,room|BOB,five,7", "'five' is not an amount"),
+        ("address,amount,hours|BOB,five,7", "'five' is not an amount"),
         ("to,amount,note|bbo,5,total for May", "'bbo' is not an address"),
         ("address;amount|BOB;05,000", "can be read in two ways"),
         ("qp7yzx7c42vlmhrecxuwnth6dlpkm8,7|address,amount|BOB,5", "names a recipient"),
-        ("address,fee|BOB,7", "may not hold amounts"),
-        ("address,Sat|BOB,7", "may not hold amounts"),
-        ("address,amount (Sat)|BOB,7", "may not hold amounts"),
-        ("address,amount (PLN)|BOB,7", "may not hold amounts"),
-        ("address,amount 2027 (1000)|BOB,7", "may not hold amounts"),
-        ("address,amount (EUR),fee,total|BOB,6,1,7", "'total' may not hold amounts"),
-        ("address,Lohn,Raum|BOB,\"1,200.50\",7", "both 'Lohn' and 'Raum'"),
-        ("address,price (EUR),qty,total|BOB,3,2,6", "'total' may not hold amounts"),
-        ("address,Amount Jan 2027 (Sat)|BOB,7", "may not hold amounts"),
-        ("address,May PLN|BOB,7", "may not hold amounts"),
-        ("address,room,pay by Friday|BOB,7,5", "both 'room' and"),
-        ("address,day rate,shifts|BOB,2.5,2", "both 'day rate' and"),
-        ("address,total 2026,Jan 2027|BOB,60,5", "both 'total 2026' and"),
-        ("address,total,net salary|BOB,7,5", "both 'total' and"),
+        ("address,amount (EUR),fee,total|BOB,6,1,7", "the amounts are unclear"),
+        ("address,Lohn,Raum|BOB,\"1,200.50\",7", "if 'Lohn' or 'Raum'"),
+        ("address,price (EUR),qty,total|BOB,3,2,6", "the amounts are unclear"),
+        ("address,room,pay by Friday|BOB,7,5", "if 'room' or"),
+        ("address,day rate,shifts|BOB,2.5,2", "if 'day rate' or"),
+        ("address,total 2026,Jan 2027|BOB,60,5", "if 'total 2026' or"),
+        ("address,total,net salary|BOB,7,5", "if 'total' or"),
         ("recipient name,approver,amount|bob,ALICE,5", "both 'recipient name' and"),
-        ("address,amount Dec,January|BOB,60,5", "both 'amount Dec' and"),
-        ("address,total,balance due|BOB,7,5", "both 'total' and"),
-        ("address,wage,room|BOB,five,7", "both 'wage' and"),
-        ("address,Jan 2027 SAT|BOB,7", "may not hold amounts"),
-        ("address,hours,wage|BOB,2,2.5", "both 'hours' and 'wage'"),
         ("student,amount,tutor|bbo,5,alice", "both 'student' and 'tutor'"),
         ("tutor,name,amount|alice,bbo,5", "both 'tutor' and 'name'"),
     ] {
@@ -239,18 +208,15 @@ fn unclear_tables_are_refused() {
 
 #[test]
 fn the_advised_headings_settle_a_table() {
-    for [other, right, rest, role] in [
-        ["Od", "Do", "Kwota|alice,bob,5", "address"],
-        ["address", "recipient", "amount|ALICE,BOB,5", "address"],
-        ["refund address", "payee", "amount|ALICE,bob,5", "address"],
-        ["total", "net", "address|7,5,BOB", "amount"],
-        ["total", "to pay", "address|7,5,BOB", "amount"],
-        ["amount", "amount after tax", "address|7,5,BOB", "amount"],
+    for [other, right, rest, advice] in [
+        ["Od", "Do", "Kwota|alice,bob,5", "call the right one 'address', and the other 'note'"],
+        ["refund address", "payee", "amount|ALICE,bob,5", "call the right one 'address', and the other 'note'"],
+        ["address", "recipient", "amount|ALICE,BOB,5", "call the wrong one 'note'"],
+        ["reference", "Address", "amount|pqR7tVw2XyZa4BcDe6FgHj8KmNp3QrSt5,BOB,5", "call the wrong one 'note'"],
     ] {
-        let advice = format!("call the right one '{role}', and the other 'note'");
-        let error = format!("line 1: both '{other}' and '{right}' may be the {role}: {advice}");
+        let error = format!("line 1: both '{other}' and '{right}' may be the address: {advice}");
         assert_eq!(pay_bob(&format!("{other},{right},{rest}")), Err(error));
-        pay_bob(&format!("note,{role},{rest}")).unwrap();
+        pay_bob(&format!("note,address,{rest}")).unwrap();
     }
 }
 
@@ -259,7 +225,7 @@ fn dates_are_ordinary_in_headings_and_columns() {
     for table in [
         "address,Fri,Sat,amount|BOB,x,,5",
         "address,Fri,Sat,total|BOB,2,3,5",
-        "address,amount,2027-01-02,2026|BOB,5,present,7",
+        "address,amount,2027-01-02,2026|BOB,5,present,absent",
         "name,amount,02.01.2027|bob,5,x",
         "address,Amount Sat 2 Jan 2027|BOB,5",
         "date,day,name,amount|2027-01-02,Sat,bob,5",

@@ -85,7 +85,7 @@ fn tables(recipients: &'static str, amounts: &'static str, rivals: Vec<Column>) 
         columns("from,sender,Payer address,approved by", &[Content::Text("alice"), Content::PayersAddress]),
         columns("FromAccount,Address of the sender", &[Content::Text("alice"), Content::PayersAddress]),
         columns("date,Sat,2027-01-02", &["2027-01-02", "02.01.2027", "Sat"].map(Content::Text)),
-        columns("invoice,No.,hours,fee,total (EUR)", &["7", "1,200.50"].map(Content::Text)),
+        columns("invoice,No.,hours,total (EUR)", &["7", "1,200.50"].map(Content::Text)),
         rivals,
     ];
     let recipient = select(columns(recipients, &[Content::Name, Content::Address]));
@@ -101,14 +101,14 @@ fn tables(recipients: &'static str, amounts: &'static str, rivals: Vec<Column>) 
 }
 
 fn plain_tables() -> impl Strategy<Value = Table> {
-    let others = [columns("price,room", &[Content::Text("7")]), columns("tutor", &[Content::Text("alice")])];
-    tables("address,to,Receiver,pay to,Empfänger", "amount,Amount (TALLY),Betrag", others.concat())
+    let tutors = columns("tutor", &[Content::Text("alice")]);
+    tables("address,to,Receiver,pay to,Empfänger", "amount,Amount (TALLY),Betrag,TALLY", tutors)
 }
 
 fn unclear_tables() -> impl Strategy<Value = Table> {
-    let totals = columns("total,running total,subtotal,price", &["7", "1,200.50"].map(Content::Text));
+    let totals = columns("total,running total,subtotal,price,fee,room", &["7", "1,200.50"].map(Content::Text));
     let rivals = [totals, columns("tutor", &[Content::Text("alice")])];
-    tables("address,payee,name,Wallet,new address", "amount,sum,net amount,to pay,payout", rivals.concat())
+    tables("address,payee,name,Wallet,new address", "amount,sum,net amount,to pay,payout,TALLY", rivals.concat())
 }
 
 proptest! {
