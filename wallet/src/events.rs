@@ -210,11 +210,25 @@ pub enum Obstacle {
 #[derive(Debug)]
 pub enum ChannelEvent {
     /// The time lock is about to end, so the wallet has sent the newest payment.
-    Closed { name: String, paid: Amount, refund_height: Height, txid: Txid },
-    NotClosed { name: String, paid: Amount, refund_height: Height, reason: String },
+    Closed {
+        name: String,
+        paid: Amount,
+        refund_height: Height,
+        txid: Txid,
+    },
+    NotClosed {
+        name: String,
+        paid: Amount,
+        refund_height: Height,
+        reason: String,
+    },
     /// This transaction pays the fee that the closing lacks.
-    SpedUp { child: Txid },
-    NotSpedUp { reason: String },
+    SpedUp {
+        child: Txid,
+    },
+    NotSpedUp {
+        reason: String,
+    },
 }
 
 /// A reason to doubt what nodes or peers have answered.

@@ -11,7 +11,9 @@ use super::{Deadline, closing_blocks, is_too_late};
 use crate::events::ChannelEvent;
 use crate::ledger::{ChangeSet, ChannelClosing, Snapshot, spends};
 use crate::orders::Place;
-use crate::payments::{LockedState, OnlineWallet, OrderHandling, Result, SyncOptions, SyncedState, Wallet, channel_name};
+use crate::payments::{
+    LockedState, OnlineWallet, OrderHandling, Result, SyncOptions, SyncedState, Wallet, channel_name,
+};
 use crate::policies::blocks_until;
 
 /// What has become of a channel's coin.

@@ -10,8 +10,8 @@ use tally_process::lines::draw_progress;
 use super::advice::{AdvisedCommand, ShownTxid, advice_text, for_wallet};
 use super::notices::{Notices, Progress};
 use crate::events::{
-    Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome, PaymentEvent,
-    ProgressEvent, SourceEvent, WalletEvent,
+    Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome,
+    PaymentEvent, ProgressEvent, SourceEvent, WalletEvent,
 };
 use crate::ledger::{GAP_LIMIT, RESTORE_GAP};
 use crate::orders::BlindSpot;

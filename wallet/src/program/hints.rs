@@ -123,7 +123,9 @@ impl ProgramError {
                  its url = '127.0.0.1:19741' and cookie = 'FILE'"
             }
             ProgramError::Contract(ContractError::WatchOnly { .. }) => "use the wallet that has the recovery phrase",
-            ProgramError::Contract(ContractError::LockTooLong { .. }) => "ask the partner for an offer with a shorter lock",
+            ProgramError::Contract(ContractError::LockTooLong { .. }) => {
+                "ask the partner for an offer with a shorter lock"
+            }
             ProgramError::Contract(ContractError::CoinGone) => {
                 "if the payer has replaced it, ask for the new opening, and accept it with `wallet channel accept STATE OPENING`; if a reorganisation \
                  removed it, try again when there is a new block"

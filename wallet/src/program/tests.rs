@@ -6,7 +6,7 @@ use tally_process::system::forbid_core_dumps;
 use super::ProgramError;
 use super::{for_wallet, takes_option, with_typed_options};
 use crate::files::wallet_file::FileError;
-use crate::orders::{OrderError, OrderId, Status};
+use crate::orders::{Cancellation, OrderError, OrderId, Status};
 use crate::payments::plan::PaymentError;
 use crate::payments::selection::SelectionError;
 use crate::payments::{WaitingError, WalletError, WithheldCoins};
@@ -109,7 +109,14 @@ fn hints_list_each_option_that_they_name() {
         ("purpose", OrderError::PaidOtherwise { txid }.into()),
         ("again", OrderError::PaidOtherwise { txid }.into()),
         ("again", WalletError::Undecided { source: ambiguous, order: order.into() }),
-        ("again", WalletError::StillCancelling { source: OrderError::MayConfirm { order, txid }, order }),
+        (
+            "again",
+            WalletError::StillCancelling {
+                source: OrderError::MayConfirm { order, txid },
+                order: order.into(),
+                cancellation: Cancellation::Unconfirmed,
+            },
+        ),
         ("fee-rate", OrderError::Taken { txid }.into()),
         ("fee-rate", WaitingError::TooLow { wanted: FeeRate::ZERO, least: FeeRate::ZERO }.into()),
         ("max-fee", PaymentError::AbsurdRate { rate: FeeRate::ZERO }.into()),

@@ -23,8 +23,8 @@ pub use coins::{
 #[doc(hidden)]
 pub use state::CountedImport;
 pub use state::{
-    ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row, Rows, State, export_labels,
-    import_labels,
+    ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row, Rows,
+    State, export_labels, import_labels,
 };
 pub use upgrade::OldPayments;
 

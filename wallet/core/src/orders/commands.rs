@@ -96,7 +96,9 @@ pub enum OrderError {
         "order {order} ({status}) has the same recipients and amounts, and you may mean that one: nothing was sent"
     )]
     Ambiguous { order: OrderId, status: Status },
-    #[error("order {order} pays a recipient of this payment, and is confirmed although it was cancelled: nothing was sent")]
+    #[error(
+        "order {order} pays a recipient of this payment, and is confirmed although it was cancelled: nothing was sent"
+    )]
     PaidAfterAll { order: OrderId },
     #[error("your transaction {txid} pays a recipient of order {order}, perhaps in its place: nothing was sent")]
     MaybePaid { order: OrderId, txid: Txid },
@@ -224,7 +226,8 @@ impl Review<'_> {
                 && (request.intent == Intent::Unstated || is_same(receipt))
         };
 
-        let likeliest = equal.into_iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
+        let likeliest =
+            equal.into_iter().filter(may_be_meant).min_by_key(|one| (!is_same(one), !one.status.is_setback()));
         if let Some(receipt @ Receipt { order: Some(order), status, .. }) = likeliest {
             if caller.can_be_asked || !is_same(receipt) {
                 return Err(OrderError::Ambiguous { order: *order, status: *status });
@@ -233,7 +236,8 @@ impl Review<'_> {
         }
 
         // The owner has cancelled a payment and makes it again. Only one of the two may confirm.
-        let repeated = self.related(&request.terms).equal_orders.into_iter().find(|order| self.is_repeated_by(order, request));
+        let repeated =
+            self.related(&request.terms).equal_orders.into_iter().find(|order| self.is_repeated_by(order, request));
         Ok(match repeated {
             Some(order) if order.is_cancelled && order.purpose.is_none() => Step::Sign(order.id),
             _ => Step::Begin { conflicts_with: repeated.map(Order::id) },

@@ -108,7 +108,8 @@ impl Review<'_> {
     /// An order that has paid any of these recipients, although its owner may think that it is being cancelled.
     pub fn failed_cancellation(&self, terms: &Terms) -> Option<OrderId> {
         let receipts = self.related_receipts(terms);
-        let refused = receipts.iter().find(|receipt| self.may_seem_cancelled(receipt)).and_then(|receipt| receipt.order);
+        let refused =
+            receipts.iter().find(|receipt| self.may_seem_cancelled(receipt)).and_then(|receipt| receipt.order);
         refused.or_else(|| self.paid_though_cancelled(terms).first().map(|order| order.id))
     }
 
@@ -116,7 +117,9 @@ impl Review<'_> {
     /// After the cancellation of a co-signer or a copy, an equal order counts until `retry`.
     pub fn paid_though_cancelled(&self, terms: &Terms) -> Vec<&Order> {
         let mut orders = self.related(terms).orders;
-        orders.retain(|order| self.is_paid_though_cancelled(order) && (!order.is_payment_told || order.is_equal_to(terms)));
+        orders.retain(|order| {
+            self.is_paid_though_cancelled(order) && (!order.is_payment_told || order.is_equal_to(terms))
+        });
         orders
     }
 

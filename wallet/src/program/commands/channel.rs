@@ -19,7 +19,9 @@ use super::contract::{Contract, OpenWallet, command_with};
 use super::partial::read_text;
 use super::{Printed, sent_in};
 use crate::contracts::channel::{ChannelState, OpenChannel, Side, Terms};
-use crate::contracts::{ContractError, ContractView, closing_blocks, is_too_late, margin_blocks, replacement_pays, usual_lock};
+use crate::contracts::{
+    ContractError, ContractView, closing_blocks, is_too_late, margin_blocks, replacement_pays, usual_lock,
+};
 use crate::files::state_file::{StateFile, StateFileError, check_free, relative};
 use crate::ledger::confirmations;
 use crate::payments::partial::PartialTransaction;

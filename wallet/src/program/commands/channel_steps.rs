@@ -335,7 +335,8 @@ impl Channel<'_> {
     pub fn close(&mut self, over: Option<Txid>, view: &ContractView) -> Result<ShownChannel> {
         let online = self.wallet.online()?;
         if self.file.state.last.is_none() {
-            self.file.state.last = Some(online.wallet.sign_closing(&self.file.state)?.ok_or(ContractError::NothingPaid)?);
+            self.file.state.last =
+                Some(online.wallet.sign_closing(&self.file.state)?.ok_or(ContractError::NothingPaid)?);
             online.save_if_possible(&self.file);
         }
         let Some(last) = self.file.state.last.clone() else { return Err(ContractError::NothingPaid.into()) };
@@ -415,7 +416,8 @@ impl Channel<'_> {
         if *side == Side::Receiver {
             return Ok((None, None));
         }
-        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy().hash()) });
+        let left =
+            (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy().hash()) });
         let view = online.look(&terms.change())?;
         if view.unspent.is_empty() && view.contested.is_empty() {
             online.forget(&terms.change())?;

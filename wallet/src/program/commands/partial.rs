@@ -288,7 +288,8 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let mut online = context.online()?;
     let terms = read_terms(context, options, &online.wallet.params)?;
 
-    let named = |name: &String| online.wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
+    let named =
+        |name: &String| online.wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
     let policy = options.from.as_ref().map(named).transpose()?.map(|known| known.policy.clone());
     let sync_options = SyncOptions { plain_send: Some(&terms), ..context.sync_options(Scope::Coins) };
     let synced = online.sync(sync_options)?;
@@ -301,7 +302,9 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let conflicts = Conflicts::of(&synced, &SendRequest { terms: terms.clone(), ..SendRequest::default() }, None);
 
     let Funds { height, coins, withheld } = match &policy {
-        Some(policy) => Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&conflicts.orders()))?,
+        Some(policy) => {
+            Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&conflicts.orders()))?
+        }
         None => Funds::of_wallet(&wallet, &synced.snapshot),
     };
     let change_policy = policy.map_or_else(|| wallet.account.policy(wallet.own_path(Keychain::Change)), Ok)?;
@@ -321,7 +324,8 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
         ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
     };
     let mut planner = Planner { synced: &synced, ledger: wallet.ledger(), nodes: &mut nodes, pricing };
-    let priced = planner.plan_conflicting(&conflicts, request, &coins).map_err(|error| error.with_withheld(withheld))?;
+    let priced =
+        planner.plan_conflicting(&conflicts, request, &coins).map_err(|error| error.with_withheld(withheld))?;
 
     warn_if_held_back(context, &mut nodes, &priced);
     let PricedPayment { payment, price } = priced;

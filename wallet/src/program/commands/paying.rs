@@ -25,9 +25,7 @@ use crate::payments::plan::{OtherKeys, Payment, Signer};
 use crate::payments::pricing::Price;
 use crate::payments::removal::{Removal, replaced_by};
 use crate::payments::replacement::Replaceable;
-use crate::payments::{
-    LockedState, OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError,
-};
+use crate::payments::{LockedState, OnlineWallet, Outgoing, StoredAttempt, SyncOptions, SyncedState, WalletError};
 use crate::policies::UnixTime;
 use crate::program::flow::{Flow, Row};
 use crate::program::options::Consent;
@@ -186,8 +184,17 @@ impl<'a> Session<'a> {
         let hex = (self.consent.dry_run || !signed).then(|| hex::encode(encode::encode(&transaction)));
         let partial = (!signed).then(|| PartialTransaction::of(&transaction, &payment.spent, genesis)).transpose()?;
 
-        let mut result =
-            Sent { left, replaces, drops, remakes, hex, missing, signed, summary, ..Sent::new(txid, payment.fee, payment.size) };
+        let mut result = Sent {
+            left,
+            replaces,
+            drops,
+            remakes,
+            hex,
+            missing,
+            signed,
+            summary,
+            ..Sent::new(txid, payment.fee, payment.size)
+        };
         if is_from_send {
             self.show_warnings(self.warnings(outgoing.order, &Vec::from_iter(coins), &result.drops)?, &mut result);
         }
@@ -554,7 +561,8 @@ impl Sent {
                 };
                 let sped_up =
                     |SpedUp { order, txid }: &SpedUp| format!("Order {order} is sent as {txid}, and is sped up too.\n");
-                let others: String = self.sped_up.iter().map(sped_up).chain(self.remade.iter().map(Remade::line)).collect();
+                let others: String =
+                    self.sped_up.iter().map(sped_up).chain(self.remade.iter().map(Remade::line)).collect();
                 format!("{}\n{others}{how} in transaction {}", self.summary, self.txid).trim_start().to_owned()
             }
         }

@@ -45,7 +45,9 @@ pub(super) fn summary_of_removal(removal: &Removal, remakes: &[Remake]) -> Strin
     let mut lines = String::new();
     for Removed { txid, payer, .. } in removal.transactions.iter().rev() {
         if is_remade(*txid, remakes) {
-            lines.push_str(&format!("\nThis also removes the payment {txid}. The wallet then makes it again, if it can."));
+            lines.push_str(&format!(
+                "\nThis also removes the payment {txid}. The wallet then makes it again, if it can."
+            ));
         } else if payer.is_some() {
             lines.push_str(&format!("\nThis also removes the payment {txid}."));
         }

@@ -30,8 +30,8 @@ use crate::payments::partial::PartialError;
 use crate::payments::plan::{FeeLimit, OtherKeys, Payment, Request, Signer, key_input};
 use crate::payments::pricing::{self, DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
 use crate::payments::{
-    LockedState, OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError, WithheldCoins,
-    change_policy,
+    LockedState, OnlineWallet, OwnKey, POLICY_GAP, SpendableCoins, SyncOptions, SyncedState, Wallet, WalletError,
+    WithheldCoins, change_policy,
 };
 use crate::policies::{KeyNames, PolicyUseError, ways};
 use crate::program::event_printer::print_events;
@@ -91,8 +91,7 @@ fn describe_rest(there: Amount, reasons: &[String]) -> String {
 
 pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
     let mut online = context.online()?;
-    let Source { piles, there, mut reasons, holdings, lock: _other } =
-        Source::open(context, options, &mut online)?;
+    let Source { piles, there, mut reasons, holdings, lock: _other } = Source::open(context, options, &mut online)?;
     let consent = options.paying.consent;
     let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
 
@@ -282,7 +281,13 @@ fn check_other(account: &Account, wallet: &Wallet) -> Result<(), SweepError> {
     if account.key() == wallet.account.key() { Err(SweepError::SameWallet) } else { Ok(()) }
 }
 
-fn from_words(context: &Context, keys: &KeySource, gap: GapOption, wallet: &Wallet, nodes: &mut Nodes) -> Result<Source> {
+fn from_words(
+    context: &Context,
+    keys: &KeySource,
+    gap: GapOption,
+    wallet: &Wallet,
+    nodes: &mut Nodes,
+) -> Result<Source> {
     let params = &wallet.params;
     let account = keys.account(CoinType::from(&params.address_prefix))?;
     check_other(&account, wallet)?;

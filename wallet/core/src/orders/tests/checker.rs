@@ -92,13 +92,15 @@ fn each_rule_is_necessary() {
 #[test]
 #[ignore = "long"]
 fn every_owner_gets_what_they_mean() {
-    use Owner::{Button, Impatient, Person, PersonWithCopy, Script, ScriptWithAgain, ScriptWithMemos, Shop, Trader};
+    use Owner::{Button, Corrector, Impatient, Person, PersonWithCopy};
+    use Owner::{Script, ScriptWithAgain, ScriptWithMemos, Shop, Trader};
 
-    for owner in [Person, Script, ScriptWithMemos, ScriptWithAgain, Impatient, Shop, Button, PersonWithCopy, Trader] {
-        // A second payment of one of two bills is the third transaction.
+    let scripts = [Script, ScriptWithMemos, ScriptWithAgain, Impatient, Shop, Corrector];
+    for owner in scripts.into_iter().chain([Person, Button, PersonWithCopy, Trader]) {
+        // A second payment of one of two bills is the third transaction, and so is a corrected one.
         let budget = if is_large() {
             4
-        } else if owner == Script {
+        } else if matches!(owner, Script | Corrector) {
             3
         } else {
             2
@@ -130,11 +132,17 @@ fn each_rule_about_the_owner_is_necessary() {
         (Rule::AbandonStopsSending, Owner::PersonWithCopy),
         (Rule::ContractDecides, Owner::Trader),
         (Rule::BumpEndsInterruptedWait, Owner::Impatient),
-        (Rule::BumpEndsNoOtherDoubt, Owner::Script),
     ];
-    for (rule, owner) in experiments {
-        // The payment and its bump come before the second payment.
-        let budget = if rule == Rule::BumpEndsNoOtherDoubt { 3 } else { 2 };
+    // A replacement is a third transaction, beside two payments.
+    let with_replacement = [
+        (Rule::BumpEndsNoOtherDoubt, Owner::Script),
+        (Rule::RemovedIsMadeAgain, Owner::Script),
+        (Rule::CorrectionConflicts, Owner::Corrector),
+        (Rule::FailedCancellationStops, Owner::Corrector),
+    ];
+
+    for (rule, owner) in experiments.into_iter().chain(with_replacement) {
+        let budget = if with_replacement.contains(&(rule, owner)) { 3 } else { 2 };
         match owner::Search::explore(owner, budget, Some(rule)) {
             Ok(states) => panic!("without {rule:?}, all {states} states are right"),
             Err(steps) => println!("without {rule:?}:\n{steps}\n"),

@@ -3,7 +3,10 @@
 //!
 //! - neither payment is made twice, and an order is `paid` only in full;
 //! - a `send` that was meant as a new payment never succeeds without one, except in the one case that no wallet can decide;
-//! - the wallet never sends an abandoned order or the funding of a contract by itself.
+//! - the wallet never sends an abandoned order or the funding of a contract by itself;
+//! - a `bump` makes the later payment again that it removes, unless that was in doubt.
+
+mod replacing;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
@@ -12,8 +15,8 @@ use tally_primitives::units::Height;
 use super::chain::{Id, Network, Set, Signer, Universe, lock_of};
 use super::wallet::{Books, label, observe, terms};
 use crate::orders::{
-    Answer, Attempt, Book, Caller, Command, Effect, Event, Facts, Intent, Options, OrderError, OrderId, OwnPayment,
-    SendRequest, Signed, Stage, Status, Step, View,
+    Answer, Attempt, Book, Caller, Circumstances, Command, Effect, Event, Facts, Intent, Options, OrderError, OrderId,
+    OwnPayment, SendRequest, Signed, Stage, Status, Step, Terms, View,
 };
 use crate::policies::UnixTime;
 
@@ -39,6 +42,8 @@ pub enum Owner {
     PersonWithCopy,
     /// Funds one contract.
     Trader,
+    /// Uses `--yes`. Makes one payment, cancels it, and sends another amount in its place.
+    Corrector,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +63,9 @@ pub enum Rule {
     ContractDecides,
     BumpEndsInterruptedWait,
     BumpEndsNoOtherDoubt,
+    RemovedIsMadeAgain,
+    CorrectionConflicts,
+    FailedCancellationStops,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -84,6 +92,8 @@ struct State {
     /// The bill that each order was begun for.
     orders: BTreeMap<OrderId, usize>,
     advice: BTreeSet<OrderId>,
+    /// Whether the owner has cancelled the first bill's payment, and now means another amount.
+    is_corrected: bool,
     broken: Option<&'static str>,
 }
 
@@ -95,6 +105,8 @@ struct Process {
     book: Book,
     view: View,
     caller: Caller,
+    /// Whether it makes a removed payment again. The budget does not limit that.
+    is_remake: bool,
 }
 
 pub struct Search {
@@ -133,8 +145,11 @@ impl Search {
     }
 
     fn start(&mut self) -> State {
-        let sent = Set::from([self.universe.make("a", &[], None, Signer::Payer, true)]);
-        let bills = if matches!(self.owner, Owner::PersonWithCopy | Owner::Trader) { 1 } else { 2 };
+        // With one coin, every payment after a cancellation would conflict with the cancelled one.
+        let coins: &[&str] = if self.owner == Owner::Corrector { &["a", "b"] } else { &["a"] };
+        let sent: Set = coins.iter().map(|name| self.universe.make(name, &[], None, Signer::Payer, true)).collect();
+
+        let bills = if matches!(self.owner, Owner::PersonWithCopy | Owner::Trader | Owner::Corrector) { 1 } else { 2 };
         State {
             book: self.books.number(&self.universe, Book::default()),
             network: Network::all_final(&sent),
@@ -142,6 +157,7 @@ impl Search {
             bills: vec![Bill::Due; bills],
             orders: BTreeMap::new(),
             advice: BTreeSet::new(),
+            is_corrected: false,
             broken: None,
         }
     }
@@ -165,14 +181,19 @@ impl Search {
             self.moves.push((format!("{verb} {}", self.universe.all[id].name), State { network, ..state.clone() }));
         }
 
-        let process = self.look(state, true);
+        let process = self.look(state, true, None);
         self.run_commands(state, &process);
         if process.state.network != state.network {
-            let process = self.look(state, false);
+            let process = self.look(state, false, None);
             self.run_commands(state, &process);
         }
         if self.owner == Owner::PersonWithCopy {
             self.use_copy(&process);
+        }
+        if state.is_corrected {
+            self.correct(state);
+        } else if self.owner == Owner::Corrector {
+            self.cancel(&process);
         }
     }
 
@@ -180,6 +201,7 @@ impl Search {
     fn run_commands(&mut self, before: &State, process: &Process) {
         for (bill, known) in before.bills.iter().enumerate() {
             let may_send = match (known, self.owner) {
+                _ if before.is_corrected => false,
                 (Bill::Due, _) => bill == 0 || before.bills[0] != Bill::Due,
                 (Bill::Abandoned, _) | (_, Owner::Button | Owner::Trader) => false,
                 (_, Owner::Shop) => true,
@@ -197,14 +219,15 @@ impl Search {
                 self.send(before, process.clone(), bill);
             } else if let Ok(step) = process.book.review(&process.view).retry(*order, &process.caller) {
                 let process = Process { name: format!("retry {order}"), ..process.clone() };
-                self.take_step(process, step, SendRequest { intent: Intent::Unstated, ..self.wish(bill) }, bill);
+                let terms = process.book.order(*order).map_or(terms(PAYEE), |order| order.terms.clone());
+                self.take_step(process, step, SendRequest { terms, intent: Intent::Unstated, ..self.wish(bill) }, bill);
             }
             if self.owner == Owner::PersonWithCopy {
                 self.abandon(process.clone(), *order);
             }
         }
 
-        for order in &process.book.orders {
+        for order in process.book.orders.iter().filter(|_| self.owner != Owner::Corrector).collect::<Vec<_>>() {
             if let Some(waiting) =
                 order.payments().find(|paid| process.view.has(&paid.txid) && !process.view.is_confirmed(&paid.txid))
             {
@@ -215,16 +238,23 @@ impl Search {
         }
     }
 
-    /// What every command does first. The node `accepts` all that the wallet sends again, or nothing.
-    fn look(&mut self, state: &State, accepts: bool) -> Process {
+    /// What every command does first. The node `accepts` all that the wallet sends again, or nothing. `plain_send` is
+    /// what a `send` pays that may correct a cancelled payment.
+    fn look(&mut self, state: &State, accepts: bool, plain_send: Option<&Terms>) -> Process {
         let book = self.books.get(state.book).clone();
         let caller = Caller {
             doubts: book.doubts(),
             can_be_asked: self.owner == Owner::Person && !self.is_off(Rule::AskWherePossible),
             pays_anyway: self.is_off(Rule::LookForSubstitutes),
         };
-        let mut process =
-            Process { name: "a look".to_owned(), state: state.clone(), book, view: View::default(), caller };
+        let mut process = Process {
+            name: "a look".to_owned(),
+            state: state.clone(),
+            book,
+            view: View::default(),
+            caller,
+            is_remake: false,
+        };
 
         let sends = self.view(&mut process);
         if self.is_off(Rule::SilentRepairMakesNoDoubt) {
@@ -241,7 +271,7 @@ impl Search {
             self.view(&mut process);
         }
 
-        self.tell_news(&mut process);
+        self.tell_news(&mut process, plain_send);
         if self.is_off(Rule::OnlyEarlierNewsCounts) {
             process.caller.doubts = process.book.doubts();
         }
@@ -271,7 +301,11 @@ impl Search {
         effects
     }
 
-    fn tell_news(&mut self, process: &mut Process) {
+    fn tell_news(&mut self, process: &mut Process, plain_send: Option<&Terms>) {
+        if let Some(terms) = plain_send {
+            process.book.doubt_failed_cancellations(&process.view, terms);
+        }
+
         let effects = process.handle(Event::OwnerLooks { has_resent: true });
         let review = process.book.review(&process.view);
         for effect in &effects {
@@ -280,6 +314,10 @@ impl Search {
             if review.status(order).is_setback() {
                 process.state.hear_of_setback(order.id);
             }
+            // The news of a `send` comes too late for its owner.
+            if order.is_cancelled && review.status(order).is_paid() && plain_send.is_none() {
+                process.state.bills[0] = Bill::Reported;
+            }
         }
 
         if effects[0] == Effect::Store && !self.is_off(Rule::StoreDoubtBeforeTelling) {
@@ -287,7 +325,10 @@ impl Search {
         }
         self.may_end(process, "tells the news");
 
-        process.handle(Event::NewsPrinted);
+        match plain_send {
+            Some(_) => process.book.note_news_printed_by_send(&process.view),
+            None => drop(process.handle(Event::NewsPrinted)),
+        }
         process.handle(Event::LookEnded);
         self.store(process);
     }
@@ -361,7 +402,10 @@ impl Search {
             }
         };
         process.state.bills[bill] = Bill::Unanswered;
+        self.sign_with_any_coin(&process, &command, bill);
+    }
 
+    fn sign_with_any_coin(&mut self, process: &Process, command: &Command, bill: usize) {
         let reserved = process.book.review(&process.view).reserved();
         for coin in self.universe.coins(&process.state.network.pool) {
             if !reserved.contains_key(&self.universe.coin(coin)) {
@@ -374,15 +418,23 @@ impl Search {
         let stored = process.book.attempts().map(|attempt| self.universe.by_txid[&attempt.txid]);
         let signed: Set = stored.chain(process.state.sent.iter().copied()).collect();
         let count = signed.iter().filter(|id| self.universe.all[**id].signer == Signer::Wallet).count();
-        if count >= self.budget {
+        if count >= self.budget && !process.is_remake {
             return;
         }
 
-        let is_bump = matches!(command, Command::Bump(_));
-        let id = self.universe.make(&format!("{bill}.{count}"), &[coin], Some(PAYEE), Signer::Wallet, true);
+        let to_pay_again = match command {
+            Command::Bump(order) => self.to_pay_again(&process, order, coin),
+            _ => Vec::new(),
+        };
+        let id = match command {
+            Command::Cancel(_) => self.universe.make(&format!("cancel.{count}"), &[coin], None, Signer::Wallet, true),
+            _ => self.universe.make(&format!("{bill}.{count}"), &[coin], Some(PAYEE), Signer::Wallet, true),
+        };
         let new = &self.universe.all[id];
-        let attempt = Signed::new(command, new.transaction.clone(), UnixTime(0), Height::GENESIS);
-        let Ok(mut effects) = process.book.handle(&mut process.view, Event::Signed(Box::new(attempt))) else { return };
+
+        let attempt = Signed::new(command.clone(), new.transaction.clone(), UnixTime(0), Height::GENESIS);
+        let circumstances = Circumstances { to_pay_again, ..Circumstances::default() };
+        let Ok(mut effects) = process.book.add_attempt(&process.view, attempt, &circumstances) else { return };
 
         let order = process.book.order_with(&new.txid).unwrap().id;
         process.state.orders.insert(order, bill);
@@ -407,10 +459,12 @@ impl Search {
                 }
 
                 self.store(&mut process);
-                match answer {
-                    Answer::Accepted if is_bump => self.print_bump(process, order),
-                    Answer::Accepted => self.print_result(process, order),
-                    _ => {}
+                match (&command, circumstances.to_pay_again.first()) {
+                    _ if answer != Answer::Accepted => {}
+                    (Command::Bump(_), Some(removed)) => self.pay_again(process, *removed),
+                    (Command::Bump(_), None) => self.print_bump(process, order),
+                    (Command::Cancel(_), _) => {}
+                    _ => self.print_result(process, order),
                 }
             }
         }

@@ -220,6 +220,9 @@ impl Books {
                     order.id.0,
                     doubt(order.doubt),
                     order.doubt.is_wait_interrupted.into(),
+                    order.doubt.has_cancellation_failed.into(),
+                    order.is_payment_told.into(),
+                    order.replaced_orders().count() as u64,
                     order.is_distinct.into(),
                     order.other_payments.len() as u64,
                 ]);

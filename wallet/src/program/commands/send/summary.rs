@@ -47,7 +47,9 @@ impl Summary<'_> {
         match (repeats, corrects) {
             (Some(txid), _) => lines.push(format!("This repeats your payment {txid}: only one of them can confirm.")),
             (None, Some(txid)) => {
-                lines.push(format!("This takes the place of your cancelled payment {txid}: only one of them can confirm."));
+                lines.push(format!(
+                    "This takes the place of your cancelled payment {txid}: only one of them can confirm."
+                ));
             }
             (None, None) => lines.extend(reused(wallet, &session.synced, &names, payees)),
         }
