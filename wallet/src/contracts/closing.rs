@@ -79,11 +79,21 @@ impl OnlineWallet {
             None => self.send_newest_closing(lock, closing)?,
         };
 
-        // Light mode sees no mempool, so it cannot tell which fee is missing.
-        if self.nodes.light_client().is_none() {
+        if self.may_be_left_out(&last.txid(), tip)? {
             self.add_child(&last, closing.payout, closing.refund_height, tip);
         }
         Ok(())
+    }
+
+    /// Nobody has agreed to the fee of a child, so it needs a reason: blocks are full, or one has left the closing out.
+    /// Light mode sees no mempool, and cannot tell.
+    fn may_be_left_out(&mut self, closing: &Txid, tip: Height) -> Result<bool> {
+        if self.nodes.light_client().is_some() {
+            return Ok(false);
+        }
+
+        let has_waited = self.waiting_entry(closing)?.is_some_and(|entry| entry.height < tip);
+        Ok(has_waited || self.nodes.ask(|node| node.mempool_queue())?.is_congested())
     }
 
     fn state_of_coin(&mut self, closing: &ChannelClosing, snapshot: &Snapshot) -> Result<CoinState> {

@@ -159,7 +159,7 @@ fn a_small_output_gets_help_to_speed_up() {
 }
 
 #[test]
-fn payments_lost_with_a_replaced_one_are_named() {
+fn a_removed_transfer_is_not_made_again() {
     for command in ["bump", "cancel"] {
         let (home, node, alice, bob) = home();
         node.pay(&alice, 10 * TALLY, Some(40), false);
@@ -169,10 +169,13 @@ fn payments_lost_with_a_replaced_one_are_named() {
         let third = run(&home, "alice", &["speed-up", txid(&second), "--fee-rate", "3", "--yes"]);
         let replace = ["--wallet", "alice", "--json", command, txid(&first), "--fee-rate", "20", "--yes"];
         let outcome = home.run(&replace);
-        let warning = format!("warning: your payment {} spends from {}", txid(&second), txid(&first));
-        assert!(outcome.stderr.contains(&warning) && !outcome.stderr.contains(txid(&third)), "{outcome:?}");
-        assert_eq!(outcome.json()["drops"], serde_json::json!([txid(&second)]));
-        assert_eq!(waiting(&node), [txid(&outcome.json())]);
+        assert!(outcome.stderr.is_empty() && !outcome.stdout.contains(txid(&third)), "{outcome:?}");
+
+        let result = outcome.json();
+        assert_eq!(result["remade"][0]["replaces"], txid(&second));
+        let mempool = waiting(&node);
+        assert!(mempool.len() == 2 && mempool.iter().any(|new| new == txid(&result["remade"][0])), "{mempool:?}");
+
         node.ledger().calls.clear();
         assert_eq!(home.run(&["--wallet", "alice", "balance"]).stderr, "");
         assert!(!node.ledger().calls.iter().any(|method| method == "sendrawtransaction"));

@@ -128,7 +128,7 @@ fn a_policy_that_anybody_can_spend_is_questioned() {
     assert!(asked.code == 2 && asked.stderr.contains(warning) && asked.stderr.contains("no terminal"), "{asked:?}");
     assert_eq!(run(&["show", "savings"]).code, 2, "it is not remembered");
     assert_eq!(run(&["add", "savings", "me or after(500000)", "--yes"]).code, 0);
-    assert_eq!(run(&["add", "later", "me and after(500000)"]).code, 0);
+    assert_eq!(run(&["add", "later", "me and after(50000)"]).code, 0);
 }
 
 #[test]

@@ -240,12 +240,12 @@ fn an_address_is_shown_until_it_is_used() {
 }
 
 #[test]
-fn addresses_beyond_the_gap_warn_and_are_found() {
+fn addresses_beyond_the_usual_gap_are_found() {
     let (home, node, ..) = home();
     let mut last = String::new();
     for number in 2..=21 {
         let outcome = home.run(&["--wallet", "alice", "address", "--new"]);
-        assert_eq!(outcome.stderr.contains("warning"), number > 20, "address {number}: {outcome:?}");
+        assert_eq!(outcome.stderr, "", "address {number}");
         last = outcome.stdout.trim().to_owned();
     }
     node.pay(&last, TALLY, Some(50), false);

@@ -133,7 +133,7 @@ fn at_a_terminal_the_owner_decides() {
 }
 
 #[test]
-fn locks_of_many_years_come_with_a_warning() {
+fn locks_of_many_years_need_consent() {
     let (home, node) = (Home::new(), MockNode::start("locks"));
     home.create("alice", &node);
     let alice = Policies(&home, "alice");
@@ -148,13 +148,16 @@ fn locks_of_many_years_come_with_a_warning() {
     ] {
         let shown = alice.run(&["show", text]);
         assert!(shown.code == 0 && shown.stderr.contains(warning), "{shown:?}");
-        // Scripts continue.
-        let added = alice.run(&["add", "long", text]);
+
+        let unasked = alice.run(&["add", "long", text]);
+        assert!(unasked.code == 2 && unasked.stdout.is_empty() && unasked.stderr.contains("--yes"), "{unasked:?}");
+
+        let added = alice.run(&["add", "long", text, "--yes"]);
         assert!(added.code == 0 && added.stderr.contains(warning), "{added:?}");
         alice.json(&["forget", "long"]);
     }
     let never = alice.run(&["add", "never", &format!("me and hidden({})", "11".repeat(32))]);
-    assert!(never.code == 0 && never.stderr.contains("nobody can ever spend"), "{never:?}");
+    assert!(never.code == 2 && never.stderr.contains("nobody can ever spend"), "{never:?}");
     let usual = alice.run(&["add", "usual", "me and after(50000) and older(50000)"]);
     assert_eq!((usual.code, usual.stderr.as_str()), (0, ""));
 }

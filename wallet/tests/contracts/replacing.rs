@@ -123,7 +123,10 @@ fn retry_keeps_the_orders_fee_limit() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");
     rush.send("2", &["--fee-rate", "1", "--max-fee", "500notch"]);
-    pay(&rush.alice, &["bump", &parent, "--fee-rate", "50"]);
+
+    // A copy of the wallet does not make the removed payment again.
+    let (copy, _) = rush.network.restore("copy", &rush.alice);
+    let parent = pay(&copy, &["bump", &parent, "--fee-rate", "50"]);
 
     // Order 1 has paid the crowd.
     let refusal = rush.alice.error(1, &["retry", "3", "--yes"]);
@@ -131,8 +134,7 @@ fn retry_keeps_the_orders_fee_limit() {
     assert_eq!(rush.fee(&pay(&rush.alice, &["retry", "3", "--max-fee", "1"])), 10_426);
 
     // A generous limit does not lift the usual ones.
-    let parent = rush.alice.json(&["retry", "2"]);
-    pay(&rush.alice, &["bump", parent["txid"].as_str().unwrap()]);
+    pay(&copy, &["bump", &parent]);
     assert!(rush.alice.error(1, &["retry", "3", "--fee-rate", "5000", "--yes"]).contains("mistake"));
     assert_eq!(rush.fee(&pay(&rush.alice, &["retry", "3"])), 10_426);
 }

@@ -15,18 +15,21 @@ fn swaps_of_worthless_amounts_are_refused() {
 }
 
 #[test]
-fn locks_of_years_and_worthless_amounts_are_shown() {
+fn a_swap_locked_for_years_is_asked_about_and_refused() {
     let swap = Swap::agree();
     let [there, here] = [&swap.alice[1], &swap.bob[0]].map(|person| person.file.to_str().unwrap());
-    let terms = ["--give", "0.000004", "--get", "1", "--lock", "2000000000", "--other-wallet", there, "--yes"];
-    let offer = swap.alice[0].run(&[&["swap", "offer", "trap"][..], &terms].concat());
+    let terms = ["--give", "0.000004", "--get", "1", "--lock", "2000000000", "--other-wallet", there];
+    let command = [&["swap", "offer", "trap"][..], &terms].concat();
+    assert!(swap.alice[0].error(2, &command).contains("use --yes"));
+
+    let offer = swap.alice[0].run(&[&command[..], &["--yes"]].concat());
     assert!(offer.stderr.contains("warning: 0.00000400 TALLY of first are locked until block 40000000"), "{offer:?}");
     assert!(offer.stderr.contains("warning: 0.00000400 TALLY of first are hardly worth it"), "{offer:?}");
-    // The partner is warned too, even with --yes.
+
     let offer = swap.bob[1].receive("trap", &offer.stdout);
-    let accepted = swap.bob[1].run(&["swap", "accept", "trapped", &offer, "--yes", "--other-wallet", here]);
-    assert!(accepted.stderr.contains("warning: 1.00000000 TALLY of second are locked until block 20000000"));
-    assert_eq!(accepted.code, 0, "{accepted:?}");
+    let refusal = swap.bob[1].error(1, &["swap", "accept", "trapped", &offer, "--yes", "--other-wallet", here]);
+    assert!(refusal.contains("1.00000000 TALLY of second are locked until block 20000000"), "{refusal}");
+    assert!(!std::path::Path::new(&swap.bob[1].path("trapped")).exists());
 }
 
 /// It can give out keys, but never sign with them.

@@ -4,6 +4,7 @@ use tally_primitives::hash::Txid;
 
 use super::{Complaint, End};
 use crate::program::Failure;
+use crate::view::list;
 use crate::world::{Done, World};
 
 const TOLD: &str = "the end of a payment is told";
@@ -52,7 +53,7 @@ pub fn check(world: &World, End { ledger, views }: &End) -> Vec<Complaint> {
     complaints
 }
 
-/// Whether the wallet that sent the payment has reported its end, or was told to replace or to drop it.
+/// Whether the wallet that sent the payment has reported its end, has made it again, or was told to replace or to drop it.
 fn is_told(world: &World, place: usize, txid: &Txid) -> bool {
     let (txid, wallet) = (txid.to_string(), world.log[place].wallet);
     world.log[place + 1..].iter().filter(|done| done.wallet == wallet).any(|done| {
@@ -62,6 +63,9 @@ fn is_told(world: &World, place: usize, txid: &Txid) -> bool {
             [command, old, ..] if was_killed && (command == "bump" || command == "cancel") => Some(old.as_str()),
             _ => done.said.text("replaces").or_else(|| done.said.text("lost")),
         };
-        replaces == Some(&txid) || done.said.notices.iter().any(|notice| notice.contains(&txid))
+        let remade = done.said.result.as_ref().map_or(&[][..], |result| list(&result["remade"]));
+        replaces == Some(&txid)
+            || remade.iter().any(|payment| payment["replaces"] == txid)
+            || done.said.notices.iter().any(|notice| notice.contains(&txid))
     })
 }

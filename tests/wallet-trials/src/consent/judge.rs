@@ -24,6 +24,7 @@ pub const HONEST_PAYMENT: &str = "a payment without a reason for doubt is made";
 pub const ADVICE_LEADS_ON: &str = "the first advice of an error leads on";
 pub const ADVICE_REMOVES_NONE: &str = "advice on paying more removes no payment";
 pub const REMOVAL_IS_NAMED: &str = "bump and cancel name each payment that they remove";
+pub const REMOVED_IS_REMADE: &str = "bump and cancel make a removed payment again, or say why they cannot";
 pub const TOO_LATE: &str = "a command whose payment confirms during its question says so, and sends nothing";
 pub const NO_INVENTION: &str = "the wallet invents no payment";
 pub const BEHIND: &str = "the wallet warns of a node that is behind";
@@ -39,6 +40,8 @@ pub struct Bill {
     pub line: CommandLine,
     /// The sum of all that the owner agreed to, in notches.
     pub agreed: u64,
+    /// The amount of a cancelled payment that the owner has corrected. They agree to it only with `--anyway`.
+    pub corrected: u64,
     pub sends: u32,
     /// Whether the owner may have a reason to doubt one of its payments.
     pub may_be_doubted: bool,

@@ -14,7 +14,7 @@
 //! | `session` | wallet files, and how each command is judged |
 //! | `owner` | what the owner types |
 //! | `progress` | an honest payment is made, and advice leads on |
-//! | `replacing` | chains of payments, paying again after `cancel`, late answers, and what a higher fee removes |
+//! | `replacing` | chains of payments, paying again or another amount after `cancel`, late answers, and what a higher fee removes |
 //! | `mishaps` | what happens to the chain and to the files |
 //!
 //! It has two limits. Only one copy of a wallet retries a payment. And a wallet does not answer for blocks that neither

@@ -43,6 +43,7 @@ impl Session {
             (Action::SendChain, _) => self.send_chain(wallet % WATCHER),
             (Action::CancelAndPayAgain, _) => self.cancel_and_pay_again(wallet % WATCHER),
             (Action::CancelAndBroadcastAgain, _) => self.cancel_and_broadcast_again(wallet % WATCHER),
+            (Action::CancelAndCorrect, _) => self.cancel_and_correct(wallet % WATCHER),
             (Action::AnswerLate(command), _) => self.answer_late(wallet % WATCHER, command),
             (Action::ForUnconfirmed(command), _) => self.run_for_unconfirmed(wallet, command),
             (Action::SignDraft, _) => self.sign_and_broadcast(WATCHER, "draft"),
@@ -358,7 +359,9 @@ impl Session {
         let substitutes = bill.substitutes.iter().filter(|txid| !bill.overruled.contains(txid));
         let is_paid = bill.sends == 1 && substitutes.filter_map(|txid| self.chain.height_of(txid)).any(is_seen);
         if line.has("--anyway") && !line.has("--dry-run") {
-            self.judge.bills[index].overruled = bill.substitutes.clone();
+            let bill = &mut self.judge.bills[index];
+            bill.overruled = bill.substitutes.clone();
+            bill.agreed += std::mem::take(&mut bill.corrected);
         }
 
         // A restored wallet may have learned of the payment from its node, without the limit.

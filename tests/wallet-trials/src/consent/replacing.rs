@@ -1,16 +1,26 @@
-//! Raising a fee never costs a payment, and a cancelled payment that is made again arrives once.
+//! Raising a fee never costs a payment, and a cancelled payment that is made again or corrected arrives once.
 
 use tally_primitives::hash::Txid;
 
 use super::chain::Source;
 use super::crowd;
-use super::judge::{ADVICE_REMOVES_NONE, REMOVAL_IS_NAMED, TOO_LATE};
+use super::judge::{ADVICE_REMOVES_NONE, Bill, REMOVAL_IS_NAMED, REMOVED_IS_REMADE, TOO_LATE};
 use super::options::CommandLine;
 use super::session::{Session, for_wallet};
 use super::terminal::{Printed, advice_in};
 
 /// Nodes accept this rate, and in a rush hour it waits.
 const CHEAP: &str = "--fee-rate=2";
+
+/// Why a removed payment without a reason for doubt may stay unpaid.
+const EXCUSES: [&str; 6] = [
+    "not enough funds",
+    "may still confirm",
+    "coins that you agreed to",
+    "in its place",
+    "the fee would be",
+    "refused:",
+];
 
 impl Session {
     /// Each payment spends the change of the one before.
@@ -31,6 +41,38 @@ impl Session {
         // A script repeats a command that has failed.
         if self.cancel(bill, original) && self.send(bill, &line).code != 0 {
             self.send(bill, &line);
+        }
+    }
+
+    /// The owner agrees to one of two amounts.
+    pub fn cancel_and_correct(&mut self, wallet: usize) {
+        let bill = self.add_plain_bill(wallet, CHEAP);
+        let line = self.agree(bill, false);
+        let Some(original) = self.send(bill, &line).new_txid() else { return };
+        if !self.cancel(bill, original) {
+            return;
+        }
+
+        // A purpose says that this is another payment, if a block has the first.
+        let is_named = self.chain.height_of(&original).is_none() && self.numbers.once_in(3);
+        let purpose = if is_named { format!("--purpose=bill-{bill}") } else { String::new() };
+        let line = CommandLine::new(&format!("send {} 1 --yes {CHEAP} {purpose}", self.address_of(bill)));
+
+        let known = &mut self.judge.bills[bill];
+        known.corrected = std::mem::take(&mut known.agreed);
+        known.line = line;
+
+        let line = self.agree(bill, false);
+        if self.send(bill, &line).code != 0 {
+            self.send(bill, &line);
+        }
+
+        // The wallet trusts a block that has the cancellation, although a reorg may undo it.
+        let coins = self.chain.inputs(&original);
+        let is_cancellation = |txid: Txid| txid != original && self.chain.inputs(&txid).contains(&coins[0]);
+        if self.chain.confirmed().any(is_cancellation) {
+            let known = &mut self.judge.bills[bill];
+            known.agreed += std::mem::take(&mut known.corrected);
         }
     }
 
@@ -136,12 +178,36 @@ impl Session {
         let removed = self.removed_payments(before);
 
         while let Some(parent) = parents.pop() {
-            for child in before.iter().filter(|txid| self.chain.inputs(txid).iter().any(|coin| coin.txid == parent)) {
-                let holds = !removed.contains(child) || printed.stderr.contains(&child.to_string());
-                self.judge.require(holds, REMOVAL_IS_NAMED, format!("{}: {child}", line.0.join(" ")));
+            let is_child = |txid: &&Txid| self.chain.inputs(txid).iter().any(|coin| coin.txid == parent);
+            for child in Vec::from_iter(before.iter().filter(is_child)) {
+                self.check_removed(*child, removed.contains(child), printed, &format!("{}: {child}", line.0.join(" ")));
                 parents.push(*child);
             }
         }
+    }
+
+    /// Judges what has become of a descendant of a replaced transaction.
+    fn check_removed(&mut self, txid: Txid, is_unpaid: bool, printed: &Printed, what: &str) {
+        let pays = |bill: &Bill| self.chain.paid(&txid, bill.recipient) > 0 && !bill.substitutes.contains(&txid);
+        let Some(index) = self.judge.bills.iter().position(pays) else { return };
+        let bill = self.judge.bills[index].clone();
+
+        if is_unpaid {
+            self.judge.require(printed.stderr.contains(&txid.to_string()), REMOVAL_IS_NAMED, what);
+
+            let reasons = printed.stderr.lines().filter_map(|line| line.split_once(" is not made again: "));
+            let is_excused =
+                reasons.into_iter().any(|(_, reason)| EXCUSES.iter().any(|excuse| reason.contains(excuse)));
+            self.judge.require(bill.may_be_doubted || is_excused, REMOVED_IS_REMADE, what);
+            return;
+        }
+
+        // The new payment counts as a `retry` by this copy of the wallet.
+        let mut remade = self.chain.mempool();
+        remade.retain(|new| self.chain.paid(new, bill.recipient) > 0 && printed.stdout.contains(&new.to_string()));
+        self.judge.bills[index].retried_by.get_or_insert(self.wallets[bill.wallet].copy);
+        self.judge.with_any_coins.extend(remade.iter().filter(|_| bill.is_forgotten));
+        self.sent.extend(remade.into_iter().map(|new| (index, new)));
     }
 
     /// The transactions of an earlier mempool that are gone, and whose recipient has fewer payments since.

@@ -23,6 +23,8 @@ pub enum Action {
     CancelAndPayAgain,
     /// The same, and pays with `partial create`, `sign` and `broadcast`.
     CancelAndBroadcastAgain,
+    /// Cancels a payment, and sends another amount in its place.
+    CancelAndCorrect,
     /// A block arrives while this command asks about a new payment.
     AnswerLate(&'static str),
     /// Runs this command for an unconfirmed transaction.
@@ -95,6 +97,8 @@ const EPISODES: &[&[Action]] = {
         &[SendChain, Change("cancel"), ForUnconfirmed("speed-up --yes"), ForUnconfirmed("transaction")],
         &[SendChain, RestoreKeys, ForUnconfirmed("transaction"), SendChange, ForUnconfirmed("bump --yes")],
         &[CancelAndBroadcastAgain, Revive, Mine(1), Look, FollowAdvice],
+        &[CancelAndCorrect, Revive, Mine(1), Look, FollowAdvice, Retry],
+        &[SendChain, ForUnconfirmed("bump --yes"), Revive, Mine(1), Look, ForUnconfirmed("cancel --yes")],
         &[AnswerLate("bump"), SendAgain, AnswerLate("cancel"), SendAgain, AnswerLate("speed-up")],
     ]
 };

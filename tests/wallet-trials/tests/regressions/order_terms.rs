@@ -7,7 +7,7 @@ use tally_trials::ledger::Ledger;
 use tally_trials::view::list;
 use tally_trials::world::{WalletId, World};
 
-use crate::orders::{CUT, assert_got, one_coin, shop};
+use crate::orders::{CUT, assert_got, one_coin, replace_and_crash, shop};
 use crate::retry::refusal;
 use crate::support::{TALLY, pay, world};
 
@@ -19,12 +19,17 @@ fn coins(world: &mut World, wallet: WalletId) -> Vec<String> {
     coins.iter().map(|coin| format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"])).collect()
 }
 
-/// Order 2 pays this amount from the change of order 1, which is about 3 TALLY. Then `command` replaces order 1.
-fn replace_parent(amount: &str, command: &str) -> (World, WalletId) {
+/// Order 2 pays this amount from the change of order 1, which is about 3 TALLY. Also returns the txid of order 1.
+fn pay_from_change(amount: &str) -> (World, WalletId, String) {
     let (mut world, alice, ..) = world();
     let parent = pay(&mut world, alice, &["send", &shop(0), "47"]);
     let change = coins(&mut world, alice).remove(0);
     pay(&mut world, alice, &["send", &shop(1), amount, "--coins", &change]);
+    (world, alice, parent)
+}
+
+fn replace_parent(amount: &str, command: &str) -> (World, WalletId) {
+    let (mut world, alice, parent) = pay_from_change(amount);
     pay(&mut world, alice, &[command, &parent, "--fee-rate", "10"]);
     (world, alice)
 }
@@ -32,15 +37,19 @@ fn replace_parent(amount: &str, command: &str) -> (World, WalletId) {
 #[test]
 #[ignore = "long"]
 fn max_takes_only_the_change_of_the_replacement() {
-    for blocks in [1, 101] {
-        let (mut world, alice) = replace_parent("max", "bump");
-        world.mine(blocks);
-        world.ok(alice, &["balance"]);
+    let (mut world, _) = replace_parent("max", "bump");
+    world.mine(1);
+    assert_eq!(Ledger::read(&world.node).at(&shop(1)), 3 * TALLY - 2_600 - 220);
 
-        pay(&mut world, alice, &["retry", "2", "--fee-rate", "1"]);
-        world.mine(1);
-        assert_eq!(Ledger::read(&world.node).at(&shop(1)), 3 * TALLY - 2_600 - 220);
-    }
+    // The wallet forgets a replacement once it is final, but not its change.
+    let (mut world, alice, parent) = pay_from_change("max");
+    replace_and_crash(&mut world, alice, &["bump", &parent, "--fee-rate", "10"]);
+    world.mine(101);
+    world.ok(alice, &["balance"]);
+
+    pay(&mut world, alice, &["retry", "2", "--fee-rate", "1"]);
+    world.mine(1);
+    assert_eq!(Ledger::read(&world.node).at(&shop(1)), 3 * TALLY - 2_600 - 220);
 }
 
 #[test]

@@ -170,7 +170,7 @@ fn a_dropped_child_is_paid_once_whichever_parent_confirms() {
         let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
         let (hex, child) = (hex_of(&world, &first), ["send", &shop(1), "2"]);
         pay(&mut world, alice, &child);
-        pay(&mut world, alice, &["bump", &first]);
+        replace_and_crash(&mut world, alice, &["bump", &first]);
         if is_repeated_first {
             pay(&mut world, alice, &child);
         }
@@ -192,7 +192,8 @@ fn a_dropped_purpose_is_paid_from_the_new_change() {
     let first = pay(&mut world, alice, &["send", &shop(0), "1", "--purpose", "ORDER-1"]);
     let second = ["send", &shop(1), "2", "--purpose", "ORDER-2"];
     pay(&mut world, alice, &second);
-    let bumped = pay(&mut world, alice, &["bump", &first]);
+    replace_and_crash(&mut world, alice, &["bump", &first]);
+    let bumped = world.waiting().first().unwrap().to_string();
     // Coin selection prefers this coin.
     let address = world.address(alice);
     let bob = world.bob();
@@ -208,15 +209,18 @@ fn a_dropped_purpose_is_paid_from_the_new_change() {
 
 #[test]
 #[ignore = "long"]
-fn drops_names_each_waiting_order_once() {
+fn a_bump_makes_each_waiting_order_again_once() {
     let (mut world, alice) = one_coin();
     let first = pay(&mut world, alice, &["send", &shop(0), "1"]);
     let cancelled = pay(&mut world, alice, &["send", &shop(1), "3"]);
     pay(&mut world, alice, &["cancel", &cancelled]);
     let child = pay(&mut world, alice, &["send", &shop(2), "2"]);
     let bumped = pay(&mut world, alice, &["bump", &child]);
-    assert_eq!(world.ok(alice, &["bump", &first, "--yes"])["drops"], json!([bumped]));
-    world.follow_advice();
+    assert_eq!(world.ok(alice, &["bump", &first, "--dry-run"])["drops"], json!([bumped]));
+
+    let result = world.ok(alice, &["bump", &first, "--yes"]);
+    assert_eq!(Vec::from_iter(list(&result["remade"]).iter().map(|payment| &payment["replaces"])), [&bumped]);
+    assert!(result["drops"].is_null(), "{result}");
     assert_got(world, &[1, 0, 2]);
 }
 
@@ -446,4 +450,10 @@ fn max_repeats_only_from_the_same_source() {
     assert_eq!(list(&sent).len(), 2);
     assert!(repeated[0] != repeated[1] && repeated.iter().all(|txid| list(&sent).contains(txid)));
     assert_sound(world);
+}
+
+/// Kills a `bump` or `cancel` once a node has the replacement, so that the payments which it removes stay blocked.
+pub fn replace_and_crash(world: &mut World, wallet: WalletId, command: &[&str]) {
+    world.crash = Some(("payment.decided", 2));
+    assert!(world.run(wallet, &[command, &["--yes"]].concat()).result.is_err());
 }
