@@ -141,7 +141,7 @@ fn add_policy(world: &mut World, who: Pick, kind: Pick) {
     texts.extend(traps::TEXTS.map(str::to_owned));
     let name = format!("box{}", world.log.len());
     if let Some(text) = kind.of(&texts) {
-        world.run(wallet, &["policy", "add", &name, &text]);
+        world.run(wallet, &["policy", "add", &name, &text, "--yes"]);
     }
 }
 

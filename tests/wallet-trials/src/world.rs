@@ -167,7 +167,8 @@ impl World {
             let file = format!("{name}.words");
             fs::write(world.directory.join(&file), words.as_bytes()).expect("the directory can be written");
             world.script.line(format!("echo '{words}' > {file}"));
-            world.restore(owner, name);
+            // New keys need no long search.
+            world.restore_with(owner, name, &["--gap", "20"]);
         }
         world
     }

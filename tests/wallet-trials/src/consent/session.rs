@@ -122,7 +122,7 @@ impl Session {
         let words = random_words(&mut self.numbers);
         self.write(&format!("{file}.words"), &words);
         self.copy("bob.toml", &format!("{file}.toml"));
-        self.ask(file, &format!("restore --no-passphrase --words-file {file}.words"));
+        self.ask(file, &format!("restore --no-passphrase --gap 20 --words-file {file}.words"));
         lock_in(&self.ask(file, "address"))
     }
 

@@ -177,7 +177,7 @@ fn offer_traps(worlds: &mut [World; 2], alice: WalletId) -> Vec<Complaint> {
     let world = &mut worlds[0];
     let offers = traps.iter().enumerate().filter_map(|(number, (terms, words))| {
         let state = world.path(&format!("trap{number}"));
-        let offer = [&["swap", "offer", &state, "--other-wallet", &other], &terms[..]].concat();
+        let offer = [&["swap", "offer", &state, "--other-wallet", &other, "--yes"], &terms[..]].concat();
         expect_warning(world, alice, &offer, words)
     });
     offers.collect()
