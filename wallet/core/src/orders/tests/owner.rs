@@ -227,7 +227,11 @@ impl Search {
             }
         }
 
-        for order in process.book.orders.iter().filter(|_| self.owner != Owner::Corrector).collect::<Vec<_>>() {
+        // This owner cancels instead.
+        if self.owner == Owner::Corrector {
+            return;
+        }
+        for order in &process.book.orders {
             if let Some(waiting) =
                 order.payments().find(|paid| process.view.has(&paid.txid) && !process.view.is_confirmed(&paid.txid))
             {
