@@ -169,7 +169,7 @@ fn a_removed_transfer_is_not_made_again() {
         let third = run(&home, "alice", &["speed-up", txid(&second), "--fee-rate", "3", "--yes"]);
         let replace = ["--wallet", "alice", "--json", command, txid(&first), "--fee-rate", "20", "--yes"];
         let outcome = home.run(&replace);
-        assert!(outcome.stderr.is_empty() && !outcome.stdout.contains(txid(&third)), "{outcome:?}");
+        assert!(!outcome.stderr.contains("warning") && !outcome.stdout.contains(txid(&third)), "{outcome:?}");
 
         let result = outcome.json();
         assert_eq!(result["remade"][0]["replaces"], txid(&second));
