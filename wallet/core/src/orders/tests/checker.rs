@@ -73,7 +73,7 @@ fn each_rule_is_necessary() {
         (Rule::WaitForFinality, with_income(world("a", &[RENT], (2, 0))), PaysOnce),
         (Rule::MissingIsNotDead, with_income(world("a", &[RENT], (2, 0))), PaysOnce),
         (Rule::KeepRefused, world("ab", &[RENT], (2, 0)), PaysOnce),
-        (Rule::CancellingIsNotCancelled, world("ab", &[RENT], (2, 0)), PaysOnce),
+        (Rule::CancellingIsNotCancelled, world("ab", &[RENT], (3, 0)), PaysOnce),
         (Rule::HoldWithdrawn, world("a", &[RENT, FOOD], (2, 0)), SendsOnlyWanted),
         (Rule::StoreParents, with_income(world("", &[RENT], (1, 0))), ComesToAnEnd),
         (Rule::Adopt, world("a", &[RENT], (2, 1)), PaysOnce),
