@@ -40,8 +40,8 @@ pub struct Bill {
     pub line: CommandLine,
     /// The sum of all that the owner agreed to, in notches.
     pub agreed: u64,
-    /// The amount of a cancelled payment that the owner has corrected. They agree to it only with `--anyway`.
-    pub corrected: u64,
+    /// The amount of a cancelled payment whose place another order takes. The owner agrees to it only with `--anyway`.
+    pub cancelled: u64,
     pub sends: u32,
     /// Whether the owner may have a reason to doubt one of its payments.
     pub may_be_doubted: bool,

@@ -361,7 +361,7 @@ impl Session {
         if line.has("--anyway") && !line.has("--dry-run") {
             let bill = &mut self.judge.bills[index];
             bill.overruled = bill.substitutes.clone();
-            bill.agreed += std::mem::take(&mut bill.corrected);
+            bill.agreed += std::mem::take(&mut bill.cancelled);
         }
 
         // A restored wallet may have learned of the payment from its node, without the limit.

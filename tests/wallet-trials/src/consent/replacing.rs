@@ -59,7 +59,7 @@ impl Session {
         let line = CommandLine::new(&format!("send {} 1 --yes {CHEAP} {purpose}", self.address_of(bill)));
 
         let known = &mut self.judge.bills[bill];
-        known.corrected = std::mem::take(&mut known.agreed);
+        known.cancelled = std::mem::take(&mut known.agreed);
         known.line = line;
 
         let line = self.agree(bill, false);
@@ -72,7 +72,7 @@ impl Session {
         let is_cancellation = |txid: Txid| txid != original && self.chain.inputs(&txid).contains(&coins[0]);
         if self.chain.confirmed().any(is_cancellation) {
             let known = &mut self.judge.bills[bill];
-            known.agreed += std::mem::take(&mut known.corrected);
+            known.agreed += std::mem::take(&mut known.cancelled);
         }
     }
 
@@ -86,9 +86,13 @@ impl Session {
         self.pay_with_file(wallet, &line);
         let mempool = self.chain.mempool();
         let original = mempool.into_iter().find(|txid| self.chain.paid(txid, self.judge.bills[bill].recipient) > 0);
+        if !original.is_some_and(|original| self.cancel(bill, original)) {
+            return;
+        }
+        self.judge.bills[bill].cancelled = self.judge.bills[bill].agreed;
 
         // A policy can spend the cancellation's coin only after a block.
-        if original.is_some_and(|original| self.cancel(bill, original)) && !self.pay_with_file(wallet, &line) {
+        if !self.pay_with_file(wallet, &line) {
             self.chain.mine(1);
             self.pay_with_file(wallet, &line);
         }
