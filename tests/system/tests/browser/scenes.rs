@@ -27,7 +27,8 @@ fn go(room: &RoomPage, text: &str) {
 /// last step, the page shows why: a payment of that person, a double spend, or a reward.
 fn money_is_right(room: &RoomPage) {
     let shown = "[...document.querySelectorAll('.people li')].map((one) => [one.dataset.person, \
-        Math.round(1e8 * parseFloat(one.querySelector('.sum').title)), one.querySelectorAll('.coins .unspent').length])";
+        Math.round(1e8 * parseFloat(one.querySelector('.sum').title.replaceAll(',', ''))), \
+        one.querySelectorAll('.coins .unspent').length])";
     room.sees("each sum equals the wallet", || {
         let shown: Vec<(String, Option<u64>, usize)> =
             serde_json::from_value(room.browser.eval(shown)).expect("people");
