@@ -209,8 +209,10 @@ def test_dropped_orders_are_retried_or_abandoned(network: Network) -> None:
     first = alice.pay(network.bob, 1)
     alice.pay(network.bob, 2, purpose="wanted")
     dropped = alice.pay(network.bob, 4, purpose="unwanted")
+
+    # Unlike `bump`, `broadcast` does not make the removed payments again.
     with pytest.warns(TallyWarning, match="disappears with it"):
-        alice.run("bump", first.txid, "--yes")
+        alice.run("broadcast", "--replace", alice.run("bump", first.txid, "--dry-run")["hex"])
 
     unwanted, wanted, *_ = alice.orders
     assert alice.abandon(unwanted) == [dropped.txid]
