@@ -112,15 +112,16 @@ fn enter_pressed_twice_or_held_pays_once() {
 }
 
 #[test]
-fn a_double_click_mines_one_block() {
+fn each_click_mines_a_block() {
     let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0", "--spacing", "1"]);
     room.show("details");
+    let height = || room.net.client(0).call::<u32>("getblockcount", vec![]).expect("it answers");
+    let before = height();
 
-    click(&room, "#nodes .acts button", 1);
-    room.answered("#nodes .answer");
-    let tip = room.tip(0);
+    for count in 1..=3 {
+        click(&room, "#nodes .acts button", count);
+        room.answered("#nodes .answer");
+    }
 
-    click(&room, "#nodes .acts button", 2);
-    room.answered("#nodes .answer");
-    assert_eq!(room.tip(0), tip);
+    assert_eq!(height(), before + 3);
 }

@@ -79,7 +79,11 @@ export class Nodes {
             const made = html("button", { type: "button", "aria-label": label }, text);
             made.disabled = !this.controls.allowed;
             made.classList.toggle("cannot", !this.controls.can(action));
-            onPress(made, () => this.controls.send(action, { node: name }, row.answer));
+
+            // People click several times to get several blocks.
+            const send = () => this.controls.send(action, { node: name }, row.answer);
+            if (action === "mine") made.addEventListener("click", send);
+            else onPress(made, send);
             return made;
         };
         row.mine = button("mine", say("nodes.mine"), say("nodes.mine-one", { name }));
