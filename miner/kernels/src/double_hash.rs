@@ -31,8 +31,17 @@ macro_rules! sum {
     }};
 }
 
-/// Repeats statements with a constant that takes these values.
+/// Repeats statements with a constant that takes these values: a list, or a range below 64.
 macro_rules! unroll {
+    ($index:ident in $first:literal..=$last:literal $body:block) => {
+        unroll!($index in [
+            0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21,
+            22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42,
+            43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63,
+        ] {
+            if const { matches!($index, $first..=$last) } $body
+        })
+    };
     ($index:ident in [$($value:expr),+ $(,)?] $body:block) => {
         $( { const $index: usize = $value; $body } )+
     };
@@ -128,161 +137,212 @@ macro_rules! double_hash {
             }
         }
 
-        /// The schedule words 16 to 63 of the header's second block, each with its round constant; the first sixteen
-        /// places are not used.
-        #[derive(Clone, Copy)]
-        #[repr(align(64))]
-        struct Schedule([Word; 64]);
+        /// The message schedule of the header's second block. It holds sixteen words at a time, each at its index modulo 16.
+        struct HeaderSchedule([Word; 16]);
 
-        /// The schedule words 16 to 31 for these nonces, given as words of the block.
-        #[inline]
-        $(#[$attribute])*
-        fn early_words(nonces: Word, fixed: &FixedWords) -> [Word; 16] {
-            const PADDING: u32 = sha256::small_sigma_0(HEADER_BITS);
-            let mut w = [splat(0); 16];
-            w[0] = splat(fixed.word_16);
-            w[1] = splat(fixed.word_17);
-            w[2] = add(small_sigma_0(nonces), splat(fixed.word_18));
-            w[3] = add(nonces, splat(fixed.word_19));
-            w[4] = add(small_sigma_1(w[2]), splat(ONE_BIT));
-            w[5] = small_sigma_1(w[3]);
-            w[6] = add(small_sigma_1(w[4]), splat(HEADER_BITS));
-            unroll!(I in [7, 8, 9, 10, 11, 12, 13] {
-                w[I] = add(small_sigma_1(w[I - 2]), w[I - 7]);
-            });
-            w[14] = sum!(small_sigma_1(w[12]), w[7], splat(PADDING));
-            let known = sha256::small_sigma_0(fixed.word_16).wrapping_add(HEADER_BITS);
-            w[15] = sum!(small_sigma_1(w[13]), w[8], splat(known));
-            w
+        impl HeaderSchedule {
+            /// Computes words 16 to 31, without the terms that are zero or that do not depend on the nonces.
+            #[inline]
+            $(#[$attribute])*
+            fn new(nonces: Word, fixed: &FixedWords) -> HeaderSchedule {
+                let mut w = [splat(0); 16];
+                w[0] = splat(fixed.word_16);
+                w[1] = splat(fixed.word_17);
+                w[2] = add(small_sigma_0(nonces), splat(fixed.word_18));
+                w[3] = add(nonces, splat(fixed.word_19));
+                w[4] = add(small_sigma_1(w[2]), splat(ONE_BIT));
+                w[5] = small_sigma_1(w[3]);
+                w[6] = add(small_sigma_1(w[4]), splat(HEADER_BITS));
+                unroll!(I in [7, 8, 9, 10, 11, 12, 13] {
+                    w[I] = add(small_sigma_1(w[I - 2]), w[I - 7]);
+                });
+                w[14] = sum!(small_sigma_1(w[12]), w[7], splat(sha256::small_sigma_0(HEADER_BITS)));
+
+                let known = sha256::small_sigma_0(fixed.word_16).wrapping_add(HEADER_BITS);
+                w[15] = sum!(small_sigma_1(w[13]), w[8], splat(known));
+                HeaderSchedule(w)
+            }
+
+            /// Word `I` with its round constant. Ask for the words in order, from 7 on.
+            #[inline]
+            $(#[$attribute])*
+            fn word<const I: usize>(&mut self) -> Word {
+                let w = &mut self.0;
+                match I {
+                    // The padding: zeros, and the length.
+                    7..=14 => splat(K[I]),
+                    15 => splat(K[I].wrapping_add(HEADER_BITS)),
+                    16..=31 => add(w[I % 16], splat(K[I])),
+                    _ => extended!(w, I),
+                }
+            }
         }
 
-        /// Computes the schedule for these nonces, to be used with several versions.
-        $(#[$attribute])*
-        fn schedule(nonces: Word, fixed: &FixedWords, schedule: &mut Schedule) {
-            let mut w = early_words(nonces, fixed);
-            unroll!(I in [16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31] {
-                schedule.0[I] = add(w[I - 16], splat(K[I]));
-            });
-            unroll!(I in [
-                32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47,
-                48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63,
-            ] {
-                schedule.0[I] = extended!(w, I);
-            });
+        /// Words 7 to 63 of a [`HeaderSchedule`] with their round constants, in memory, where all versions read them.
+        #[repr(align(64))]
+        struct SharedSchedule([Word; 64]);
+
+        impl SharedSchedule {
+            $(#[$attribute])*
+            fn compute(&mut self, nonces: Word, fixed: &FixedWords) {
+                let mut schedule = HeaderSchedule::new(nonces, fixed);
+                unroll!(I in 7..=63 {
+                    self.0[I] = schedule.word::<I>();
+                });
+            }
+        }
+
+        /// The compression of the header's second block. After `begin`, it takes a turn with each of the words 7 to 63.
+        struct FirstHash(State);
+
+        impl FirstHash {
+            /// Adds the nonces to the state after round 3, and does rounds 4 and 5.
+            #[inline]
+            $(#[$attribute])*
+            fn begin(start: &Start, nonces: Word) -> FirstHash {
+                let [a, b, c, d, e, f, g, _] = start.state;
+                let [a, e] = [a, e].map(|word| add(splat(word), nonces));
+                let [b, c, d, f, g] = [b, c, d, f, g].map(|word| splat(word));
+                FirstHash(State::begin([a, b, c, d, e, f, g], start.sums.map(|sum| splat(sum))))
+            }
+
+            #[inline]
+            $(#[$attribute])*
+            fn turn(&mut self, word: Word) {
+                self.0.turn(word);
+            }
+
+            /// The last round, and the sum with the midstate.
+            #[inline]
+            $(#[$attribute])*
+            fn digest(self, start: &Start) -> [Word; 8] {
+                let FirstHash(mut state) = self;
+                let h = state.g;
+                state.turn_to(splat(0));
+
+                let mut digest = [state.next_a(), state.a, state.b, state.c, state.e, state.f, state.g, h];
+                unroll!(I in [0, 1, 2, 3, 4, 5, 6, 7] {
+                    digest[I] = add(digest[I], splat(start.midstate[I]));
+                });
+                digest
+            }
+        }
+
+        /// The hash of the digest. After `begin`, it takes a turn with each of the words 4 to 58.
+        struct SecondHash {
+            state: State,
+            /// Sixteen schedule words, each at its index modulo 16.
+            w: [Word; 16],
+        }
+
+        impl SecondHash {
+            /// Rounds 0 to 2. The initial state is known, so round 0 only adds the digest's first word to two constants.
+            #[inline]
+            $(#[$attribute])*
+            fn begin(digest: &[Word; 8]) -> SecondHash {
+                const S: [u32; 8] = INITIAL;
+                let mut w = [splat(0); 16];
+                w[..8].copy_from_slice(digest);
+
+                let a = add(w[0], splat(DIGEST_A));
+                let e = add(w[0], splat(DIGEST_E));
+                let state = State::begin(
+                    [a, splat(S[0]), splat(S[1]), splat(S[2]), e, splat(S[4]), splat(S[5])],
+                    [
+                        add(w[1], splat(K[1].wrapping_add(S[6]))),
+                        add(w[2], splat(K[2].wrapping_add(S[5]))),
+                        add(w[3], splat(K[3].wrapping_add(S[4]))),
+                    ],
+                );
+                SecondHash { state, w }
+            }
+
+            #[inline]
+            $(#[$attribute])*
+            fn turn<const I: usize>(&mut self) {
+                let word = self.word::<I>();
+                self.state.turn(word);
+            }
+
+            /// Schedule word `I` with its round constant.
+            #[inline]
+            $(#[$attribute])*
+            fn word<const I: usize>(&mut self) -> Word {
+                let w = &mut self.w;
+                match I {
+                    // The digest.
+                    0..=7 => add(w[I], splat(K[I])),
+
+                    // The padding: a one bit, zeros, and the length.
+                    8 => splat(K[I].wrapping_add(ONE_BIT)),
+                    9..=14 => splat(K[I]),
+                    15 => splat(K[I].wrapping_add(DIGEST_BITS)),
+
+                    // A term that comes from the padding is a constant, or zero and left out.
+                    16 => extended!(w, I, w[0], small_sigma_0(w[1])),
+                    17 => extended!(w, I, w[1], small_sigma_0(w[2]), splat(sha256::small_sigma_1(DIGEST_BITS))),
+                    18..=21 => extended!(w, I, w[I - 16], small_sigma_0(w[I - 15]), small_sigma_1(w[I - 18])),
+                    22 => extended!(w, I, w[6], splat(DIGEST_BITS), small_sigma_0(w[7]), small_sigma_1(w[4])),
+                    23 => extended!(w, I, w[7], w[0], splat(sha256::small_sigma_0(ONE_BIT)), small_sigma_1(w[5])),
+                    24 => extended!(w, I, w[1], splat(ONE_BIT), small_sigma_1(w[6])),
+                    25..=29 => extended!(w, I, w[I - 23], small_sigma_1(w[I - 18])),
+                    30 => extended!(w, I, w[7], splat(sha256::small_sigma_0(DIGEST_BITS)), small_sigma_1(w[12])),
+                    31 => extended!(w, I, w[8], splat(DIGEST_BITS), small_sigma_0(w[0]), small_sigma_1(w[13])),
+
+                    _ => extended!(w, I),
+                }
+            }
+
+            /// The early end. Returns the most significant word of the hash, its bytes reversed.
+            ///
+            /// That word is `e` after round 60, because rounds 61 to 63 only pass it on. It needs `a` from round 56, and
+            /// only `e` from later rounds.
+            #[inline]
+            $(#[$attribute])*
+            fn top_word(mut self) -> Word {
+                /// The initial state's word is added together with the round constant.
+                const LAST: u32 = K[60].wrapping_add(INITIAL[7]);
+                let word_59 = self.word::<59>();
+                let SecondHash { mut state, w } = self;
+                let State { a, b, c, .. } = state;
+
+                state.half_turn(c, add(state.g, word_59));
+                let word_60 = sum!(w[12], w[5], small_sigma_0(w[13]), small_sigma_1(w[10]), splat(LAST));
+                state.half_turn(b, add(word_60, state.g));
+                state.half_turn(a, splat(0));
+                state.e
+            }
         }
 
         /// The headers' digests, with a schedule that was computed before.
         $(#[$attribute])*
-        fn first_hash(start: &Start, nonces: Word, schedule: &Schedule) -> [Word; 8] {
-            let mut state = padding_rounds(start, nonces, schedule.0[16]);
-            unroll!(I in [
-                17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32,
-                33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48,
-                49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63,
-            ] {
-                state.turn(schedule.0[I]);
+        fn first_hash(start: &Start, nonces: Word, schedule: &SharedSchedule) -> [Word; 8] {
+            let mut first = FirstHash::begin(start, nonces);
+            unroll!(I in 7..=63 {
+                first.turn(schedule.0[I]);
             });
-            digest(state, start)
+            first.digest(start)
         }
 
         /// The headers' digests, with a schedule that is computed during the rounds: better for a single version.
         $(#[$attribute])*
         fn single_first_hash(start: &Start, nonces: Word, fixed: &FixedWords) -> [Word; 8] {
-            let mut w = early_words(nonces, fixed);
-            let mut state = padding_rounds(start, nonces, add(w[0], splat(K[16])));
-            unroll!(I in [17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31] {
-                state.turn(add(w[I - 16], splat(K[I])));
+            let mut schedule = HeaderSchedule::new(nonces, fixed);
+            let mut first = FirstHash::begin(start, nonces);
+            unroll!(I in 7..=63 {
+                first.turn(schedule.word::<I>());
             });
-            unroll!(I in [
-                32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47,
-                48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63,
-            ] {
-                state.turn(extended!(w, I));
-            });
-            digest(state, start)
-        }
-
-        /// Rounds 4 to 15 of the header's second block, whose schedule words are padding.
-        #[inline]
-        $(#[$attribute])*
-        fn padding_rounds(start: &Start, nonces: Word, word_16: Word) -> State {
-            let [a, b, c, d, e, f, g, _] = start.state;
-            let [a, e] = [a, e].map(|word| add(splat(word), nonces));
-            let [b, c, d, f, g] = [b, c, d, f, g].map(|word| splat(word));
-            let mut state = State::begin([a, b, c, d, e, f, g], start.sums.map(|sum| splat(sum)));
-            unroll!(I in [7, 8, 9, 10, 11, 12, 13, 14] {
-                state.turn(splat(K[I]));
-            });
-            state.turn(splat(K[15].wrapping_add(HEADER_BITS)));
-            state.turn(word_16);
-            state
-        }
-
-        /// The last round, and the sum with the midstate.
-        #[inline]
-        $(#[$attribute])*
-        fn digest(mut state: State, start: &Start) -> [Word; 8] {
-            let h = state.g;
-            state.turn_to(splat(0));
-            let mut digest = [state.next_a(), state.a, state.b, state.c, state.e, state.f, state.g, h];
-            unroll!(I in [0, 1, 2, 3, 4, 5, 6, 7] {
-                digest[I] = add(digest[I], splat(start.midstate[I]));
-            });
-            digest
+            first.digest(start)
         }
 
         /// The most significant word of each digest's hash, its bytes reversed.
         $(#[$attribute])*
-        fn top_word(digest: &[Word; 8]) -> Word {
-            const S: [u32; 8] = INITIAL;
-            let mut w = [splat(0); 16];
-            w[..8].copy_from_slice(digest);
-            let (a, e) = (add(w[0], splat(DIGEST_A)), add(w[0], splat(DIGEST_E)));
-            let mut state = State::begin(
-                [a, splat(S[0]), splat(S[1]), splat(S[2]), e, splat(S[4]), splat(S[5])],
-                [
-                    add(w[1], splat(K[1].wrapping_add(S[6]))),
-                    add(w[2], splat(K[2].wrapping_add(S[5]))),
-                    add(w[3], splat(K[3].wrapping_add(S[4]))),
-                ],
-            );
-            unroll!(I in [4, 5, 6, 7] {
-                state.turn(add(w[I], splat(K[I])));
+        fn second_hash(digest: &[Word; 8]) -> Word {
+            let mut second = SecondHash::begin(digest);
+            unroll!(I in 4..=58 {
+                second.turn::<I>();
             });
-            state.turn(splat(K[8].wrapping_add(ONE_BIT)));
-            unroll!(I in [9, 10, 11, 12, 13, 14] {
-                state.turn(splat(K[I]));
-            });
-            state.turn(splat(K[15].wrapping_add(DIGEST_BITS)));
-            state.turn(extended!(w, 16, w[0], small_sigma_0(w[1])));
-            state.turn(extended!(w, 17, w[1], small_sigma_0(w[2]), splat(sha256::small_sigma_1(DIGEST_BITS))));
-            unroll!(I in [18, 19, 20, 21] {
-                state.turn(extended!(w, I, w[I - 16], small_sigma_0(w[I - 15]), small_sigma_1(w[I - 18])));
-            });
-            state.turn(extended!(w, 22, w[6], splat(DIGEST_BITS), small_sigma_0(w[7]), small_sigma_1(w[4])));
-            state.turn(extended!(w, 23, w[7], w[0], splat(sha256::small_sigma_0(ONE_BIT)), small_sigma_1(w[5])));
-            state.turn(extended!(w, 24, w[1], splat(ONE_BIT), small_sigma_1(w[6])));
-            unroll!(I in [25, 26, 27, 28, 29] {
-                state.turn(extended!(w, I, w[I - 23], small_sigma_1(w[I - 18])));
-            });
-            state.turn(extended!(w, 30, w[7], splat(sha256::small_sigma_0(DIGEST_BITS)), small_sigma_1(w[12])));
-            state.turn(extended!(w, 31, w[8], splat(DIGEST_BITS), small_sigma_0(w[0]), small_sigma_1(w[13])));
-            unroll!(I in [
-                32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44,
-                45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57,
-            ] {
-                state.turn(extended!(w, I));
-            });
-            // The hash's last word is `e` after round 60, because rounds 61 to 63 only pass it on. That `e` needs `a` from
-            // round 56, and only `e` from later rounds. The initial state's word is added with the constant.
-            const LAST: u32 = K[60].wrapping_add(S[7]);
-            state.turn(extended!(w, 58));
-            let State { a, b, c, .. } = state;
-            state.half_turn(c, add(state.g, extended!(w, 59)));
-            state.half_turn(b, sum!(
-                w[12], w[5], small_sigma_0(w[13]), small_sigma_1(w[10]), splat(LAST), state.g));
-            state.half_turn(a, splat(0));
-            state.e
+            second.top_word()
         }
     };
 }
@@ -297,20 +357,23 @@ macro_rules! scan {
         /// Tries all versions with all nonces, `LANES` nonces at a time.
         $(#[$attribute])*
         pub(super) fn scan(prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
-            let (fixed, starts) = (FixedWords::new(prepared), Start::all(prepared));
+            let fixed = FixedWords::new(prepared);
+            let starts = Start::all(prepared);
             let zeros = candidates::zero_bits(prepared.target_top);
-            let mut room = Schedule([splat(0); 64]);
+            let mut schedule = SharedSchedule([splat(0); 64]);
+
             for run in candidates::runs(nonces, LANES) {
                 let words = nonces_from(run.nonce(0));
                 if starts.len() > 1 {
-                    schedule(words, &fixed, &mut room);
+                    schedule.compute(words, &fixed);
                 }
+
                 for (version, start) in starts.iter().enumerate() {
                     let digest = match starts.len() {
                         1 => single_first_hash(start, words, &fixed),
-                        _ => first_hash(start, words, &room),
+                        _ => first_hash(start, words, &schedule),
                     };
-                    let lanes = lanes_without(zeros, top_word(&digest));
+                    let lanes = lanes_without(zeros, second_hash(&digest));
                     if lanes != 0 {
                         run.confirm(prepared, version, 0, lanes, hits);
                     }

@@ -73,15 +73,15 @@ fn counted<T>(work: impl FnOnce() -> T) -> (Operations, T) {
 fn the_bounds_are_of_these_operations() {
     let prepared = Prepared::new(&[0; 80], &[0; 32]);
     let (fixed, start) = (FixedWords::new(&prepared), Start::new(&prepared, &prepared.midstates()[0]));
-    let mut room = Schedule([Word::Known; 64]);
-    let (of_schedule, ()) = counted(|| schedule(Word::Unknown, &fixed, &mut room));
-    let (of_hash, top) = counted(|| top_word(&first_hash(&start, Word::Unknown, &room)));
+    let mut schedule = SharedSchedule([Word::Known; 64]);
+    let (of_schedule, ()) = counted(|| schedule.compute(Word::Unknown, &fixed));
+    let (of_hash, top) = counted(|| second_hash(&first_hash(&start, Word::Unknown, &schedule)));
     assert!(top == Word::Unknown);
     assert_eq!((of_schedule, of_hash), (bound::SCHEDULE, bound::HASH));
-    let (of_single, _) = counted(|| top_word(&single_first_hash(&start, Word::Unknown, &fixed)));
+    let (of_single, _) = counted(|| second_hash(&single_first_hash(&start, Word::Unknown, &fixed)));
     let (of_both, _) = counted(|| {
-        schedule(Word::Unknown, &fixed, &mut room);
-        top_word(&first_hash(&start, Word::Unknown, &room))
+        schedule.compute(Word::Unknown, &fixed);
+        second_hash(&first_hash(&start, Word::Unknown, &schedule))
     });
     assert_eq!(of_single, of_both);
 }

@@ -1,4 +1,4 @@
-use super::{Schedule, first_hash, nonces_from, schedule, single_first_hash, top_word};
+use super::{SharedSchedule, first_hash, nonces_from, second_hash, single_first_hash};
 use crate::prepared::Prepared;
 use crate::sha256::sha256d;
 use crate::start::{FixedWords, Start};
@@ -13,10 +13,10 @@ fn shortcuts_do_not_change_the_hash() {
         let nonce = nonces_from(u32::from_le_bytes([header[76], header[77], header[78], header[79]]));
         let fixed = FixedWords::new(&prepared);
         let start = Start::new(&prepared, &prepared.midstates()[0]);
-        let mut room = Schedule([0; 64]);
-        schedule(nonce, &fixed, &mut room);
-        for digest in [first_hash(&start, nonce, &room), single_first_hash(&start, nonce, &fixed)] {
-            assert_eq!(top_word(&digest).to_be_bytes(), sha256d(&header)[28..], "seed {seed}");
+        let mut schedule = SharedSchedule([0; 64]);
+        schedule.compute(nonce, &fixed);
+        for digest in [first_hash(&start, nonce, &schedule), single_first_hash(&start, nonce, &fixed)] {
+            assert_eq!(second_hash(&digest).to_be_bytes(), sha256d(&header)[28..], "seed {seed}");
         }
     }
 }
