@@ -3,7 +3,8 @@
 use tally_node_core::testing;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
-use tally_sim::network::{Network, Partition, PartitionKind, Topology};
+use tally_sim::network::{Latency, Network, Partition, PartitionKind, Topology};
+use tally_sim::world::host::Death;
 use tally_sim::world::{Event, World, WorldConfig, checkers};
 
 const HOSTS: usize = 6;
@@ -120,4 +121,30 @@ fn wrong_clocks_stop_nothing() {
     mine(&mut world, HEAVY, 3);
     assert!(world.agrees());
     assert_eq!(world.node(0).expect("it runs").chain().tip().height.get(), 6);
+}
+
+/// A node asks one peer for the next block in compact form. Before that comes, another peer's headers start a sync.
+#[test]
+fn a_sync_does_not_drop_a_requested_block() {
+    const BEHIND: usize = 0;
+    const NEAR: usize = 1;
+    const FAR: usize = 2;
+
+    for far_ms in (10..=30).step_by(2) {
+        let latency = Latency::ByLink { millis: [((BEHIND, FAR), far_ms)].into(), otherwise: 10 };
+        let links = vec![(BEHIND, NEAR), (BEHIND, FAR), (NEAR, FAR)];
+        let mut world = World::new(WorldConfig::new(42, 3, links, Network { latency, ..Network::constant(10) }));
+        world.run(5_000);
+
+        world.schedule(0, Event::Crash { host: BEHIND, death: Death::AfterOutputs(0) });
+        mine(&mut world, NEAR, 5);
+        world.schedule(0, Event::Split(Partition { second_part: vec![NEAR], kind: PartitionKind::Break }));
+        mine(&mut world, FAR, 22);
+
+        // The other two need longer to find each other again.
+        world.schedule(0, Event::Heal);
+        world.schedule(0, Event::Start { host: BEHIND });
+        world.run(1_000);
+        assert_eq!(world.height(BEHIND), 27, "the far peer is {far_ms} ms away");
+    }
 }

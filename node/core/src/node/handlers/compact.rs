@@ -29,7 +29,8 @@ impl Node {
         }
     }
 
-    /// Judges the header. True if the block is new and near the tip, where our mempool is likely to have most of it.
+    /// Judges the header. True if the block is new and near the tip, where our mempool is likely to have most of it. Also
+    /// true if we have asked for it: a sync may have begun since, and would wait for this block.
     fn accept_compact_header(&mut self, id: PeerId, header: &Header, hash: &BlockHash) -> bool {
         if !self.sync.expects_block(id, hash) && !self.admit_unrequested(id, header) {
             return false;
@@ -50,7 +51,8 @@ impl Node {
         }
 
         let highest = self.chain.tip().height.get().saturating_add(MAX_COMPACT_AHEAD_BLOCKS);
-        height.get() <= highest && !self.chain.is_syncing()
+        let is_near_tip = height.get() <= highest && !self.chain.is_syncing();
+        is_near_tip || self.sync.expects_compact_block(id, hash)
     }
 
     fn reconstruct(&mut self, id: PeerId, hash: BlockHash, compact: &CompactBlock) {

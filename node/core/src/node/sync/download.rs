@@ -328,6 +328,12 @@ impl ChainSync {
         self.peers.get(id).is_some_and(|peer| peer.download.expects(hash))
     }
 
+    /// Whether a compact block answers a request to this peer. It does so only once, or the peer could delay the block
+    /// forever.
+    pub fn expects_compact_block(&self, id: PeerId, hash: &BlockHash) -> bool {
+        self.expects_block(id, hash) && !self.compact.wants_whole(hash, id)
+    }
+
     pub fn blocks_in_flight(&self) -> usize {
         self.in_flight.len()
     }
