@@ -5,6 +5,9 @@
 //! first, and replaces the old file when it is complete on disk. The mempool is read and written in parts, so that the
 //! node can work in between. A file that the system refuses to read is never replaced, because it may have more than
 //! this run knows.
+//!
+//! On a seeded testnet, no timer may decide what survives a kill. So there is none, and the mempool's file is removed
+//! once it is loaded: a killed node always starts with an empty mempool.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -21,9 +24,10 @@ use tally_node_core::node::limits::RELAY_FIRST_TRANSACTIONS;
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, Wtxid};
+use tally_primitives::params::Params;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::{Height, Timestamp};
-use tally_process::files::{NewFile, Readers, replace};
+use tally_process::files::{NewFile, Readers, remove_if_there, replace};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
@@ -64,6 +68,7 @@ pub struct Keeper {
     genesis: BlockHash,
     /// Whether the mempool is saved without a request, and loaded at the start.
     persists: bool,
+    is_seeded: bool,
     loaded: AtomicBool,
     /// Whether the saved fee estimates may be replaced: not if the system refused to read them.
     keeps_estimates: bool,
@@ -72,9 +77,17 @@ pub struct Keeper {
 }
 
 impl Keeper {
-    pub fn new(node: NodeHandle, directory: &Path, genesis: BlockHash, persists: bool, keeps_estimates: bool) -> Self {
-        let (loaded, directory) = (AtomicBool::new(!persists), directory.to_owned());
-        Self { node, directory, genesis, persists, loaded, keeps_estimates, written: Mutex::new(None) }
+    pub fn new(node: NodeHandle, directory: &Path, params: &Params, persists: bool, keeps_estimates: bool) -> Self {
+        Keeper {
+            node,
+            directory: directory.to_owned(),
+            genesis: params.genesis_hash(),
+            persists,
+            is_seeded: params.testnet_seed().is_some(),
+            loaded: AtomicBool::new(!persists),
+            keeps_estimates,
+            written: Mutex::new(None),
+        }
     }
 
     pub fn is_loaded(&self) -> bool {
@@ -87,8 +100,12 @@ impl Keeper {
             if self.load().await.is_err() {
                 return;
             }
-            self.loaded.store(true, Ordering::Relaxed);
+            self.end_loading().await;
         }
+        if self.is_seeded {
+            return;
+        }
+
         let mut ticks = interval(INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         ticks.tick().await;
@@ -96,6 +113,18 @@ impl Keeper {
             ticks.tick().await;
             self.keep().await;
         }
+    }
+
+    async fn end_loading(&self) {
+        // A stop that has come in the meantime has written the file for the next start.
+        let written = self.written.lock().await;
+        if self.is_seeded
+            && written.is_none()
+            && let Err(error) = remove_if_there(&self.directory.join(MEMPOOL_FILE))
+        {
+            tracing::warn!(%error, "the mempool of the last run is not removed");
+        }
+        self.loaded.store(true, Ordering::Relaxed);
     }
 
     /// Saves what has changed; call it before a stop, too. Errors are only logged.
@@ -106,7 +135,11 @@ impl Keeper {
         }
         let is_news = *written != Some(*self.node.work().borrow());
         if self.persists && is_news {
-            let saved = if self.is_loaded() { self.save_mempool(&mut written).await } else { self.add_news().await };
+            let saved = if self.is_loaded() {
+                self.save_mempool(&mut written).await
+            } else {
+                self.add_news(&mut written).await
+            };
             match saved {
                 Ok(path) => tracing::debug!(path = %path.display(), "the mempool is saved"),
                 Err(error) => tracing::warn!(%error, "the mempool is not saved"),
@@ -145,12 +178,14 @@ impl Keeper {
 
     /// The node stops before it has loaded the saved mempool: adds what has come in the meantime to the file. That comes
     /// first, because it may spend the same coins as something that was not loaded.
-    async fn add_news(&self) -> Result<PathBuf, KeepError> {
+    async fn add_news(&self, written: &mut Option<WorkStamp>) -> Result<PathBuf, KeepError> {
         let path = self.directory.join(MEMPOOL_FILE);
+        let stamp = *self.node.work().borrow();
         let (genesis, mut ids) = (self.genesis, BTreeSet::new());
         let mut note = |page: &[KeptTransaction]| ids.extend(page.iter().map(|kept| kept.transaction.wtxid()));
         let writer = self.write_pool(&path, &mut note).await?;
         write_at(&path, move |path| writer.finish_with_old(path, genesis, &ids)).await?;
+        *written = Some(stamp);
         Ok(path)
     }
 

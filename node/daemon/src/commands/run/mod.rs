@@ -305,9 +305,9 @@ fn restore_mempool(VolatileState { transactions, .. }: VolatileState, handle: &N
 }
 
 fn start_keeper(config: &Config, handle: &NodeHandle, replaceable: Replaceable) -> Arc<Keeper> {
-    let (params, data_dir) = (&config.location.params, config.location.data_dir());
-    let (genesis, persists) = (params.genesis_hash(), config.persist_mempool);
-    let keeper = Arc::new(Keeper::new(handle.clone(), data_dir, genesis, persists, replaceable.estimates));
+    let params = &config.location.params;
+    let data_dir = config.location.data_dir();
+    let keeper = Arc::new(Keeper::new(handle.clone(), data_dir, params, config.persist_mempool, replaceable.estimates));
     tokio::spawn(boxed(Arc::clone(&keeper).run()));
     keeper
 }
