@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use tally_process::files::{create_directory, list_directory, remove_if_there, sync_name};
-use tally_process::system::{bytes_on_disk, link_file, sync_directory};
+use tally_process::system::{bytes_on_disk, link_file, replace_file, sync_directory};
 
 use crate::machine::failpoint;
 
@@ -90,7 +90,7 @@ pub fn move_entries(from: &Path, to: &Path, paths: &[PathBuf]) -> io::Result<()>
 /// Moves a file or a directory, also to another disk.
 pub fn move_path(from: &Path, to: &Path) -> io::Result<()> {
     failpoint::hit("flat.move")?;
-    match fs::rename(from, to) {
+    match replace_file(from, to) {
         Err(error) if error.kind() == ErrorKind::CrossesDevices => {}
         outcome => return outcome,
     }
@@ -103,7 +103,7 @@ pub fn move_path(from: &Path, to: &Path) -> io::Result<()> {
     // The usual ending `.part` might replace a file of the operator.
     let part = to.with_added_extension("tally-part");
     let copied = fs::copy(from, &part).and_then(|_| sync_all(&part));
-    if let Err(error) = copied.and_then(|()| fs::rename(&part, to)) {
+    if let Err(error) = copied.and_then(|()| replace_file(&part, to)) {
         // The disk may be full, so the incomplete copy goes.
         let _ = fs::remove_file(&part);
         return Err(error);

@@ -8,6 +8,8 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
+use tally_process::system::replace_file;
+
 use super::{Engine, Result, io_error, read_error};
 use crate::store::directory::ownership::Maker;
 
@@ -62,7 +64,7 @@ fn move_stray(index: &Path, entry: &fs::DirEntry) -> io::Result<()> {
 
     fs::create_dir_all(directory(number))?;
     let target = directory(number).join(&name);
-    fs::rename(entry.path(), &target)?;
+    replace_file(&entry.path(), &target)?;
     tracing::info!(from = %entry.path().display(), to = %target.display(), "moved another program's file");
     Ok(())
 }

@@ -13,7 +13,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use tally_process::system::{free_bytes, sync_directory};
+use tally_process::system::{free_bytes, replace_file, sync_directory};
 
 use crate::machine::failpoint;
 use crate::store::directory::names::replacement::{COPIED, COPYING, MOVING};
@@ -52,7 +52,7 @@ fn finish(index: &Path) -> io::Result<()> {
 pub fn advance(index: &Path, from: &str, to: &str) -> io::Result<()> {
     failpoint::hit("migrate.advance")?;
     sync_directory(index)?;
-    fs::rename(index.join(from), index.join(to))?;
+    replace_file(&index.join(from), &index.join(to))?;
     sync_directory(index)
 }
 

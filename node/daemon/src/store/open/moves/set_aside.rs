@@ -4,12 +4,11 @@
 //! The files move to `set-aside/moving`, which then gets a number as its name. It is a data directory that the node
 //! never deletes. After an interruption, the next start moves the rest ([`finish`]).
 
-use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use tally_process::files::{create_directory, sync_name};
-use tally_process::system::{can_write, free_bytes, mount_point};
+use tally_process::system::{can_write, free_bytes, mount_point, replace_file};
 
 use crate::store::directory::ownership::{Maker, index_entries};
 use crate::store::directory::{
@@ -85,7 +84,7 @@ fn move_store(data_dir: &Path, moving: &Path, engine: Option<Engine>, second: Se
 fn move_part(part: &Path, target: &Path, own_entries: impl Fn(&Path) -> io::Result<Vec<PathBuf>>) -> io::Result<()> {
     if !part.is_dir() {
         // It may be a link to a disk that is gone.
-        return if tree::is_absent(part) { Ok(()) } else { fs::rename(part, target) };
+        return if tree::is_absent(part) { Ok(()) } else { replace_file(part, target) };
     }
 
     let entries = own_entries(part)?;
@@ -111,7 +110,7 @@ fn give_number(moving: &Path) -> io::Result<PathBuf> {
     }
 
     let kept = moving.with_file_name(number.to_string());
-    fs::rename(moving, &kept)?;
+    replace_file(moving, &kept)?;
     sync_name(&kept)?;
     Ok(kept)
 }
