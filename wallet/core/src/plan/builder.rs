@@ -51,10 +51,14 @@ fn check_request(request: &Request) -> Result<Amount, PaymentError> {
 ///
 /// `exact_sum` is the sum for all recipients except a `max` one. Each coin comes with the size of its input.
 pub fn choose(request: &Request, exact_sum: Amount, coins: &[(&OwnedCoin, usize)]) -> Result<Payment, SelectionError> {
+    // The order in which the wallet has learnt of its coins must not change a payment.
+    let mut coins = coins.to_vec();
+    coins.sort_unstable_by_key(|(coin, _)| coin.outpoint);
+
     // 1. Coin selection needs only values and sizes.
     let candidates: Vec<Candidate> =
         coins.iter().map(|(coin, input_size)| Candidate { value: coin.value, input_size: *input_size }).collect();
-    let target = target(request, exact_sum, coins);
+    let target = target(request, exact_sum, &coins);
 
     // 2. Select. With `max`, the payment spends every coin that is worth its fee, and has no change.
     let max_to = max_recipient(request);
