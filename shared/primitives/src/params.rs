@@ -38,6 +38,11 @@ pub const LOCAL_TESTNET_MESSAGE: &str = "made by testnet up, ";
 #[doc(hidden)]
 pub const SEEDED_TESTNET_MESSAGE: &str = "made by testnet up, seed ";
 
+/// A random name for the chain in a local testnet's directory. It changes when the network goes back or is made again.
+/// No hash depends on it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChainId(pub String);
+
 /// The most seeds of a network.
 const MAX_SEEDS: usize = 32;
 

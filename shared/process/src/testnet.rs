@@ -1,6 +1,7 @@
 //! The local testnet, as every program finds it. This module never writes to a network's directory.
 
 pub mod address_list;
+mod chain;
 pub mod elsewhere;
 mod trust;
 
@@ -9,6 +10,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use tally_primitives::address::Address;
 use tally_primitives::names::{self, Name, Names};
 use tally_primitives::owners::Owners;
@@ -19,6 +21,7 @@ use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
 use crate::system::{is_own, may_be_running};
 use crate::{arguments, shell};
 
+pub use chain::{CHAIN_FILE, Chain};
 pub use trust::{Untrusted, check, check_node_settings};
 
 /// The value of `--network` that means the local testnet.
@@ -241,6 +244,16 @@ impl LocalTestnet {
         if nodes.is_empty() { Err(FindError::NodesDown) } else { Ok(nodes) }
     }
 
+    /// How many nodes it has, running or not.
+    pub fn node_count(&self) -> Option<usize> {
+        #[derive(Deserialize)]
+        struct Settings {
+            nodes: usize,
+        }
+
+        read_json(&self.dir.join(SETTINGS_FILE)).map(|settings: Settings| settings.nodes)
+    }
+
     /// Its running node with the lowest number.
     pub fn first_node(&self) -> Result<LocalNode, FindError> {
         self.nodes()?.into_iter().next().ok_or(FindError::NodesDown)
@@ -262,7 +275,7 @@ impl LocalTestnet {
     fn node(&self, number: u8) -> Option<LocalNode> {
         let name = format!("node-{number}");
         let dir = self.dir.join(&name);
-        let file: NodeFile = serde_json::from_str(&read_text(&dir.join("node.json"), MAX_SMALL_BYTES)?).ok()?;
+        let file: NodeFile = read_json(&dir.join("node.json"))?;
 
         // A killed node leaves its file behind.
         may_be_running(file.pid).then(|| LocalNode { name, rpc: file.url(), cookie: dir.join(".cookie"), dir })
@@ -283,6 +296,10 @@ impl NodeFile {
         let ip = if self.rpc.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.rpc.ip() };
         format!("{scheme}://{}", SocketAddr::new(ip, self.rpc.port()))
     }
+}
+
+fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
+    serde_json::from_str(&read_text(path, MAX_SMALL_BYTES)?).ok()
 }
 
 fn read_text(path: &Path, max_bytes: u64) -> Option<String> {

@@ -5,14 +5,14 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use tally_process::files::{FileLock, is_held, remove_empty_directory};
-use tally_process::system::{End, resume};
+use tally_process::system::{End, replace_file, resume};
 use tally_process::testnet::NODE_LOCK_FILE;
 
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
-use crate::network::saved::{UNPACKING, replacement};
+use crate::network::saved::replacement;
 use crate::network::{self, people, rules, wallets};
 use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended, signal};
 
@@ -108,6 +108,20 @@ pub fn stop_nodes_in(dir: &Path) -> usize {
 /// Stops nodes that no `up` looks after, removes the files that say that something runs, and completes an interrupted
 /// restore. Works without the state file, which may be damaged.
 pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
+    let ended = end_run(layout)?;
+    replacement::finish(layout)?;
+    replacement::remove_unused(layout)?;
+    Ok(ended)
+}
+
+/// The same before the network is deleted. A restore that cannot be completed must not prevent that.
+pub fn clean_up_to_delete(layout: &Layout) -> Result<usize, Error> {
+    let ended = end_run(layout)?;
+    let _ = replacement::finish(layout);
+    Ok(ended)
+}
+
+fn end_run(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
     require_ended(layout)?;
     end_attack(layout)?;
@@ -121,9 +135,6 @@ pub fn clean_up(layout: &Layout) -> Result<usize, Error> {
         files::remove_if_there(&path)?;
     }
     files::remove_all(&layout.programs())?;
-
-    replacement::finish(layout)?;
-    files::remove_all(&layout.dir().join(UNPACKING))?;
     Ok(ended.len())
 }
 
@@ -157,7 +168,7 @@ pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
 
     for dir in nodes.chain([layout.channels()]).filter(|dir| dir.is_dir()) {
         // A node refuses to start from half a directory.
-        fs::rename(&dir, &renamed).map_err(Error::file("remove", &dir))?;
+        replace_file(&dir, &renamed).map_err(Error::file("remove", &dir))?;
         files::remove_all(&renamed)?;
     }
     Ok(())
@@ -204,10 +215,12 @@ pub(crate) fn undo_first_start(layout: &Layout) -> Result<(), Error> {
     let Some(params) = rules::load(layout).ok().filter(|params| params.is_local_testnet()) else { return Ok(()) };
 
     let is_other = |owner: &&str| layout.wallet(owner).exists() && !wallets::is_made_for(layout, owner, &params.name);
-    if !params.allocations.is_empty() || !node_names(layout)?.is_empty() || FIRST_OWNERS.iter().any(is_other) {
+    let has_had_coins = !params.allocations.is_empty() && !layout.first_settings().exists();
+    if has_had_coins || !node_names(layout)?.is_empty() || FIRST_OWNERS.iter().any(is_other) {
         return Err(layout.damaged(&layout.settings(), "it is missing"));
     }
 
     delete_first_wallets(layout)?;
-    files::remove_if_there(&layout.network_file())
+    files::remove_if_there(&layout.network_file())?;
+    files::remove_if_there(&layout.first_settings())
 }

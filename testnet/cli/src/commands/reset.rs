@@ -64,6 +64,7 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
     }
     let params = network::with_money(params, &layout, &programs.wallet, [&settings.alice, &settings.bob])?;
     // If this is interrupted, the next `up` starts either the old chain from its genesis block or the new one.
+    network::renew_chain_id(&layout, Vec::new())?;
     delete_nodes(&layout)?;
     files::replace(&layout.network_file(), &params.to_toml())?;
     settings.clock_ahead_seconds = 0;
@@ -129,7 +130,6 @@ fn renew_seeded_wallets(seed: Seed, layout: &Layout, program: &Program) -> Resul
     FIRST_OWNERS.iter().try_for_each(|name| Wallet::of(program, layout, name).renew_from(seed))?;
 
     say(&format!("note: also deleted: {}", losses.join(", ")));
-    say("note: wallets outside the network's directory remember the old chain, and may send its payments again");
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_net::files::{Error, Layout};
-use tally_net::network::saved::restore::{Reply, Request, Restored, Unpacked, restore_stopped};
+use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopped, unpack};
 use tally_net::network::{self, Programs, Settings};
 use tally_net::nodes::our_processes;
 use tally_net::terminal::{confirm, print_done};
@@ -50,14 +50,15 @@ pub fn run(args: &RestoreArgs) -> Result<(), Error> {
     Settings::of_existing(&layout)?;
     let lock = lock_if_stopped(&layout)?;
 
-    let unpacked = Unpacked::new(&args.file, &layout).map_err(|error| match error.hint() {
+    let programs = Programs::find()?;
+    let unpacked = unpack(&args.file, &layout, &programs.node).map_err(|error| match error.hint() {
         Some(_) => error,
         None => error.with_hint("nothing was restored, and the network is as it was"),
     })?;
-    let mut request = Request { id: unpacked.id, may_delete: Vec::new() };
+    let mut request = Request { id: unpacked.id(), may_delete: Vec::new() };
     let restored = loop {
         let reply = match lock {
-            Some(_) => restore_stopped(&layout, &Programs::find()?.wallet, &request)?,
+            Some(_) => restore_stopped(&layout, &programs.wallet, &request)?,
             None => requests::send(&layout, || access::restore(&layout, &request))?,
         };
         match reply {
@@ -70,9 +71,7 @@ pub fn run(args: &RestoreArgs) -> Result<(), Error> {
         say(&one_line(&format!("note: {name} is your own file, so it stays as it is")));
     }
     let report = Report { file: &args.file, restored: &restored };
-    print_done(args.common.json, &report, || in_words(&report))?;
-    say("note: wallets outside the network's directory do not go back");
-    Ok(())
+    print_done(args.common.json, &report, || in_words(&report))
 }
 
 /// `None` if an `up` runs the network.

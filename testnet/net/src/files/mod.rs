@@ -5,6 +5,7 @@ pub mod copy;
 pub mod error;
 pub mod holder;
 pub mod logs;
+pub mod node_files;
 
 use std::env;
 use std::fs::{self, DirBuilder, File};
@@ -246,6 +247,7 @@ impl Layout {
     pub(crate) fn own_files(&self) -> Vec<PathBuf> {
         let lasting = [
             self.settings(),
+            self.chain(),
             self.old_network_file(),
             self.people_names(),
             self.attack_log(),
@@ -277,6 +279,16 @@ impl Layout {
     /// What the network was made with. It is written last, so a network that has this file is complete.
     pub fn settings(&self) -> PathBuf {
         self.dir.join(testnet::SETTINGS_FILE)
+    }
+
+    /// The settings of a new network, while its genesis block is written.
+    pub(crate) fn first_settings(&self) -> PathBuf {
+        files::beside(&self.settings(), ".new")
+    }
+
+    /// See [`testnet::Chain`].
+    pub(crate) fn chain(&self) -> PathBuf {
+        self.dir.join(testnet::CHAIN_FILE)
     }
 
     /// What runs now. Missing when nothing runs.

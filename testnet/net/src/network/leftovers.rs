@@ -6,8 +6,7 @@
 use tally_process::files::final_name;
 use tally_process::testnet::{TRUST_FILE, address_list};
 
-use super::saved::UNPACKING;
-use super::saved::replacement::RESTORING;
+use super::saved::staging::{RESTORING, UNPACKING};
 use super::{people, wallets};
 use crate::files::holder::{HOLDER_FILE, STOP_FILE};
 use crate::files::{FIRST_OWNERS, Layout};

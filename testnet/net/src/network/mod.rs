@@ -21,9 +21,11 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tally_primitives::address::Address;
-use tally_primitives::params::Params;
+use tally_primitives::params::{ChainId, Params};
 use tally_primitives::units::Amount;
 use tally_process::files::is_lock_file;
+use tally_process::system::replace_file;
+use tally_process::testnet::Chain;
 use tally_process::threads;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::refusal::Refusal;
@@ -87,7 +89,7 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     });
     let (alice, bob, miner) = (alice?, bob?, miner?);
     let params = with_money(params, layout, wallet, [&alice, &bob])?;
-    files::replace(&layout.network_file(), &params.to_toml())?;
+
     let NetworkSize { nodes, hashrate, made_for_hashrate } = size;
     let settings = Settings {
         nodes,
@@ -100,8 +102,19 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
         bob,
         miner,
     };
-    settings.save(layout)?;
+
+    // After a kill, this file tells the next `up` that nobody has used the coins of the genesis block.
+    let first_settings = layout.first_settings();
+    save_json(&first_settings, &settings)?;
+    files::replace(&layout.network_file(), &params.to_toml())?;
+    replace_file(&first_settings, &layout.settings()).map_err(Error::file("write", layout.settings()))?;
     Ok(settings)
+}
+
+/// Gives the chain in this directory a new id, so that those who remember the old chain forget it. No node may run.
+pub fn renew_chain_id(layout: &Layout, restored_wallets: Vec<String>) -> Result<(), Error> {
+    let number = getrandom::u64().map_err(Error::system("get random numbers"))?;
+    save_json(&layout.chain(), &Chain { id: ChainId(format!("{number:016x}")), restored_wallets })
 }
 
 /// The same rules with a genesis block that pays everybody's first money: to alice and bob, and to people that

@@ -13,15 +13,17 @@ mod archive;
 pub mod replacement;
 #[doc(hidden)]
 pub mod restore;
+pub mod staging;
+mod stores;
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::ops::ControlFlow;
 use std::path::{Component, Path, PathBuf};
 
 use flate2::Compression;
-use flate2::bufread::GzDecoder;
+use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -33,27 +35,20 @@ use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tally_testnet_core::topology::node_name;
 use tar::{Builder, Entry, Header, HeaderMode};
 
+use self::staging::{RESTORING, Staging, UNPACKING, Unpacked};
+use super::leftovers::DELETING;
 use super::people::{self, parse_name};
 use super::{MAX_DELAY, MAX_RATE, Settings, leftovers, rules, since_epoch, wallets};
-use crate::files::{self, Error, FIRST_OWNERS, Layout};
+use crate::files::node_files::{self, Handling};
+use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout};
 
 /// A [`Head`]. It is the first entry, unless somebody packed the archive again.
 const HEAD: &str = "tallystick-network.json";
 
-/// Raise this when older programs cannot continue a newer file.
-const FORMAT: u32 = 2;
-
-/// Without contracts, a file has nothing that the first programs do not know.
-const FORMAT_WITHOUT_CONTRACTS: u32 = 1;
+/// Raise this when older programs cannot continue a newer file. Format 2 has added contracts, and 3 the dates of blocks.
+const FORMAT: u32 = 3;
 
 const MAX_HEAD_BYTES: u64 = 64 << 10;
-
-/// Where a network is unpacked, inside its directory. What a crash leaves there is removed by the next `up`.
-pub(crate) const UNPACKING: &str = "saved-network.unpacking";
-
-/// A node's own files. Its other files are of one run, or of one machine.
-const NODE_FILES: [&str; 3] = ["genesis", "mempool.dat", "fees.dat"];
-const NODE_DIRS: [&str; 4] = ["blocks", "index", "filters", "verify"];
 
 /// What the controls of a running network have set, and no other file of it holds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -149,8 +144,17 @@ fn contracts(layout: &Layout) -> Result<Vec<PathBuf>, Error> {
 /// Whether this may be the name of a contract, and not of a file that the network uses itself.
 fn may_be_contract(name: &str) -> bool {
     const ENDINGS: [&str; 7] = [".gz", ".html", ".key", ".lock", ".log", ".toml", ".person.json"];
-    const FILES: [&str; 7] =
-        ["attack.json", "class.json", "control.json", "pace.json", "room.json", "settings.json", "state.json"];
+    const FILES: [&str; 8] = [
+        "attack.json",
+        "chain.json",
+        "class.json",
+        "control.json",
+        "pace.json",
+        "room.json",
+        "settings.json",
+        "state.json",
+    ];
+    const DIRECTORIES: [&str; 6] = [ATTACKER, "channels", "running-programs", UNPACKING, RESTORING, DELETING];
     // Some systems do not distinguish capital letters, or ignore a dot at the end.
     let small = name.to_lowercase();
     let is_plain = |letter: char| letter.is_alphanumeric() || "._- ".contains(letter);
@@ -160,6 +164,8 @@ fn may_be_contract(name: &str) -> bool {
         && !name.ends_with(['.', ' '])
         && !ENDINGS.iter().any(|ending| small.ends_with(ending))
         && !FILES.contains(&&*small)
+        && !DIRECTORIES.contains(&&*small)
+        && !is_node(&small)
 }
 
 fn is_contract(path: &Path) -> bool {
@@ -217,10 +223,9 @@ pub fn save(
         inside.extend([layout.wallet(&name), people::file_of(layout, &name)]);
     }
     for node in (0..settings.nodes.into()).map(|index| layout.node_dir(&node_name(index))) {
-        inside.extend(NODE_FILES.iter().chain(&NODE_DIRS).map(|name| node.join(name)));
+        inside.extend(node_files::names(Handling::Saved).map(|name| node.join(name)));
     }
     let contracts = contracts(layout)?;
-    let format = if contracts.is_empty() { FORMAT_WITHOUT_CONTRACTS } else { FORMAT };
     inside.extend_from_slice(&contracts);
     let cannot_write = || Error::file("write", path);
     // It contains wallets, so only its owner may read it.
@@ -228,7 +233,7 @@ pub fn save(
     let mut archive = Builder::new(GzEncoder::new(new, Compression::fast()));
     // Without the names and the clock of this machine's user.
     archive.mode(HeaderMode::Deterministic);
-    let head = Head { format, program: env!("CARGO_PKG_VERSION").to_owned(), conditions: conditions.clone() };
+    let head = Head { format: FORMAT, program: env!("CARGO_PKG_VERSION").to_owned(), conditions: conditions.clone() };
     let head = files::json(&head)? + "\n";
     let mut header = Header::new_gnu();
     header.set_size(head.len() as u64);
@@ -290,8 +295,8 @@ fn belongs(path: &Path) -> bool {
             people::name_in(file).is_some() || wallet.strip_suffix(".wallet").is_some_and(is_person)
         }
         ["channels", _, "payer" | "receiver"] => true,
-        [node, file] => is_node(node) && NODE_FILES.contains(&file),
-        [node, dir, ..] => is_node(node) && NODE_DIRS.contains(&dir),
+        [node, file] => is_node(node) && node_files::handling_of(file, false) == Some(Handling::Saved),
+        [node, dir, ..] => is_node(node) && node_files::handling_of(dir, true) == Some(Handling::Saved),
         [] => false,
     }
 }
@@ -309,24 +314,17 @@ pub fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
 }
 
 /// Puts a saved network into its new directory, which must be empty and locked. Everything is unpacked and checked
-/// first, in a directory of its own.
-pub fn unpack(path: &Path, layout: &Layout, go_on: impl Fn() -> Result<(), Error>) -> Result<Conditions, Error> {
-    let inner = layout.dir().join(UNPACKING);
-    let remove = || match fs::remove_dir_all(&inner) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("remove", &inner)(error)),
-        _ => Ok(()),
-    };
-    remove()?;
-    let unpacked = unpack_into(path, &inner, go_on).and_then(|conditions| {
-        move_all(&inner, layout)?;
-        Ok(conditions)
-    });
-    // After an error, that error matters more.
-    let removed = remove();
-    unpacked.and_then(|conditions| removed.map(|()| conditions))
+/// first, as for a restore.
+pub fn unpack(path: &Path, layout: &Layout, go_on: impl Fn() -> Result<(), Error>) -> Result<(), Error> {
+    let unpacked = Unpacked::new(layout)?;
+    unpack_into(path, &unpacked, go_on)?;
+
+    unpacked.sync()?;
+    unpacked.commit(&[])?;
+    replacement::finish(layout)
 }
 
-fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -> Result<Conditions, Error> {
+fn unpack_into(path: &Path, staging: &Staging, go_on: impl Fn() -> Result<(), Error>) -> Result<(), Error> {
     let bad = |error: io::Error| unreadable(path, &error);
     let (conditions, root) = find_head(path)?;
     if let Some(mistake) = conditions.mistake() {
@@ -335,11 +333,11 @@ fn unpack_into(path: &Path, dir: &Path, go_on: impl Fn() -> Result<(), Error>) -
 
     archive::walk(open(path)?, bad, |entry| {
         go_on()?;
-        unpack_entry(path, entry, &root, dir, &go_on).map(ControlFlow::<()>::Continue)
+        unpack_entry(path, entry, &root, staging, &go_on).map(ControlFlow::<()>::Continue)
     })?;
 
-    check(path, dir, &conditions)?;
-    Ok(conditions)
+    check(path, &staging.files(), &conditions)?;
+    files::save_json(&staging.conditions(), &conditions)
 }
 
 /// `root` is the directory in the archive that has all files.
@@ -347,7 +345,7 @@ fn unpack_entry<R: Read>(
     path: &Path,
     entry: &mut Entry<'_, R>,
     root: &Path,
-    dir: &Path,
+    staging: &Staging,
     go_on: impl Fn() -> Result<(), Error>,
 ) -> Result<(), Error> {
     let full_name = entry.path().map_err(|error| unreadable(path, &error))?.into_owned();
@@ -367,7 +365,7 @@ fn unpack_entry<R: Read>(
         return Err(not_saved(path, "its files were packed with holes. `tar --no-read-sparse` packs them whole"));
     }
 
-    let to = dir.join(name);
+    let to = staging.place_of(name);
     if write_entry(path, entry, &to, go_on)? < entry.size() {
         return Err(not_saved(path, "its end is missing"));
     }
@@ -391,7 +389,7 @@ fn open(path: &Path) -> Result<Box<dyn Read>, Error> {
     let mut file = BufReader::new(File::open(path).map_err(cannot_read())?);
     let start = file.fill_buf().map_err(cannot_read())?;
     if start.starts_with(GZIP) {
-        return Ok(Box::new(GzDecoder::new(file)));
+        return Ok(Box::new(MultiGzDecoder::new(file)));
     }
     if start.starts_with(ZIP) {
         return Err(not_saved(path, "it is a zip archive. Unpack it, and name what was in it"));
@@ -435,7 +433,7 @@ fn read_head<R: Read>(path: &Path, entry: &mut Entry<'_, R>) -> Result<Condition
     let mut text = String::new();
     entry.take(MAX_HEAD_BYTES).read_to_string(&mut text).map_err(|error| unreadable(path, &error))?;
     let version: Version = serde_json::from_str(&text).map_err(|error| not_saved(path, error))?;
-    if ![FORMAT_WITHOUT_CONTRACTS, FORMAT].contains(&version.format) {
+    if !(1..=FORMAT).contains(&version.format) {
         return Err(Error::OtherFormat { path: path.to_owned(), program: version.program });
     }
     let head: Head = serde_json::from_str(&text).map_err(|error| not_saved(path, error))?;
@@ -487,28 +485,6 @@ fn check(path: &Path, dir: &Path, conditions: &Conditions) -> Result<(), Error> 
     // The date never moves back: blocks that are dated in the future would be refused.
     settings.clock_ahead_seconds = conditions.ahead_seconds();
     settings.save(&layout)
-}
-
-/// Moves everything to its place. The network file comes first and marks the directory as ours. The settings come last:
-/// a directory that has them holds a complete network.
-fn move_all(from: &Path, layout: &Layout) -> Result<(), Error> {
-    let entries = list_directory(from);
-    let mut paths: Vec<PathBuf> =
-        entries.map_err(Error::file("read", from))?.into_iter().map(|entry| entry.path()).collect();
-    paths.sort_by_key(|path| (path.ends_with("settings.json"), !path.ends_with("network.toml")));
-    let place = |path: &Path| layout.dir().join(path.file_name().unwrap_or_default());
-    let moved = paths.iter().try_for_each(|path| {
-        let to = place(path);
-        fs::rename(path, &to).map_err(Error::file("write", &to))
-    });
-    if moved.is_err() {
-        // The directory was empty, so all of this comes from the file. The error of the move matters more than one
-        // here.
-        for to in paths.iter().map(|path| place(path)) {
-            let _ = if to.is_dir() { fs::remove_dir_all(&to) } else { fs::remove_file(&to) };
-        }
-    }
-    moved
 }
 
 fn not_saved(path: &Path, reason: impl ToString) -> Error {

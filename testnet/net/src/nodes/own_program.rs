@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
 use tally_process::files::{create_directory, list_directory};
+use tally_process::system::replace_file;
 use tally_process::tally::TALLY;
 use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 
@@ -55,7 +56,7 @@ impl OwnProgram {
         // The node's last program may still run, so each gets a directory of its own.
         let number = getrandom::u32().map_err(Error::system("get random numbers"))?;
         let dir = layout.programs().join(format!("{node}.{number:08x}"));
-        fs::rename(layout.offered_program(node), &dir).map_err(Error::file("write", &dir))?;
+        replace_file(&layout.offered_program(node), &dir).map_err(Error::file("write", &dir))?;
 
         let tally = dir.join(format!("{TALLY}{EXE_SUFFIX}"));
         let program =
@@ -120,7 +121,7 @@ pub(super) fn make_checkpoint(layout: &Layout, node: &str) -> Result<(), Error> 
         create_directory(&unfinished)?;
         copy_chain(&data, &unfinished)?;
         fs::write(unfinished.join(REFUSED_FILE), serde_json::to_vec(&RefusedBlock::read_all(&data))?)?;
-        fs::rename(&unfinished, &checkpoint)
+        replace_file(&unfinished, &checkpoint)
     };
     copy().map_err(Error::file("write", &checkpoint)).inspect_err(|_| drop(files::remove_all(&unfinished)))
 }
@@ -139,7 +140,7 @@ pub(super) fn restore_checkpoint(layout: &Layout, node: &str) -> Result<(), Erro
     for entry in list_directory(&checkpoint).map_err(Error::file("read", &checkpoint))? {
         let path = data.join(entry.file_name());
         files::remove_all(&path)?;
-        fs::rename(entry.path(), &path).map_err(Error::file("write", &path))?;
+        replace_file(&entry.path(), &path).map_err(Error::file("write", &path))?;
     }
     files::remove_all(&checkpoint)
 }

@@ -14,6 +14,7 @@ use tally_testnet_core::topology::{self, Link};
 
 use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
+use super::relay::Neighbours;
 use crate::files::Error;
 use crate::network::{MAX_RATE, NodeState, Person, Wallet, people, saved};
 use crate::nodes::peers::Connections;
@@ -167,6 +168,32 @@ impl Testnet {
 
     /// Cuts or heals links. If a node does not answer now, [`Testnet::mend`] can do the rest later.
     pub fn set_cut(&self, which: &[Link], cut: bool) -> Answer {
+        let changed =
+            if self.seed.is_some() && !cut { self.heal_in_order(which) } else { self.change_links(which, cut) };
+
+        let names = |link: &Link| Pair { a: topology::node_name(link.to), b: topology::node_name(link.from) };
+        let links = changed.iter().map(names).collect();
+        if cut { Answer::Cut { cut: links } } else { Answer::Healed { healed: links } }
+    }
+
+    /// Of two branches with equal work, a node follows the one that comes first. So that a seed repeats, the parts of
+    /// the network are joined one after the other.
+    fn heal_in_order(&self, which: &[Link]) -> Vec<Link> {
+        let mut changed = Vec::new();
+        for link in BTreeSet::from_iter(which) {
+            let were_apart = !self.are_connected(link.from, link.to);
+            changed.extend(self.change_links(&[*link], false));
+
+            if were_apart && self.are_connected(link.from, link.to) {
+                self.wait_for_links(|other| other == link);
+                Neighbours::of(self, link.from).wait_for_equal_work(self);
+            }
+        }
+        changed
+    }
+
+    /// Returns the links that have changed.
+    fn change_links(&self, which: &[Link], cut: bool) -> Vec<Link> {
         let (changed, wiring, nodes) = {
             let mut supervisor = self.supervisor();
             let changed = supervisor.set_cut(which, cut);
@@ -182,10 +209,7 @@ impl Testnet {
         });
         // The links have changed even if `status` cannot learn it.
         let _ = self.save_state();
-
-        let names = |link: &Link| Pair { a: nodes[link.to].name.clone(), b: nodes[link.from].name.clone() };
-        let links = changed.iter().map(names).collect();
-        if cut { Answer::Cut { cut: links } } else { Answer::Healed { healed: links } }
+        changed
     }
 
     /// The links that a partition cuts.
@@ -269,8 +293,23 @@ impl Testnet {
         self.layout.check()?;
         self.supervisor().check_settings(index)?;
 
+        let racing = self.links_to_rival_branches(index);
+        self.change_links(&racing, true);
         self.supervisor().restart(index, Instant::now());
-        self.wait_until_ready(index, name, None)
+        let started = self.wait_until_ready(index, name, None);
+        self.heal_in_order(&racing);
+        started
+    }
+
+    /// On a seeded network, the open links of a node that is down, if its neighbours have different tips.
+    fn links_to_rival_branches(&self, index: usize) -> Vec<Link> {
+        let (wiring, nodes) = self.wiring_and_nodes();
+        let mut own = self.links_across(|node| node == index);
+        own.retain(|link| self.seed.is_some() && !wiring.cut.contains(link) && !wiring.slow().contains_key(link));
+
+        let ends = own.iter().flat_map(|link| [link.from, link.to]).filter_map(|end| client(&self.layout, &nodes[end]));
+        let tips = BTreeSet::from_iter(ends.filter_map(|end| Some(end.blockchain_info().ok()?.bestblockhash)));
+        if tips.len() > 1 { own } else { Vec::new() }
     }
 
     /// Restarts a node with the newest rules. It keeps its chain.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tally_primitives::params::Params;
 use tally_process::shell;
+use tally_process::testnet::Chain;
 use tally_testnet_core::topology::node_name;
 
 use super::{Claim, Testnet};
@@ -109,13 +110,18 @@ impl Testnet {
         options.nodes = options.nodes.or(nodes_for(&options.routers)?);
         let layout = claim.layout().clone();
 
-        let unpacked = options.from.as_ref().map(|file| unpack(file, &layout, interrupts)).transpose()?;
+        if let Some(file) = &options.from {
+            unpack(file, &layout, interrupts)?;
+        }
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
         let prepared = open_network(&layout, &programs, &options, seed, note).and_then(|settings| {
             // A saved network may have seeds.
             layout.check()?;
             rules::save_old(&layout)?;
+            if Chain::in_directory(layout.dir()).is_none() {
+                network::renew_chain_id(&layout, Vec::new())?;
+            }
             let plans = plans(&layout, &settings, &programs, &options)?;
             note_other_build(&layout, &programs, note)?;
             Ok((settings, plans))
@@ -128,8 +134,7 @@ impl Testnet {
         let params = rules::load(&layout)?;
 
         let usual_speed = usual_speed(&params, &settings, &options);
-        let mut conditions = unpacked.or_else(|| replacement::conditions(&layout));
-        let conditions = conditions.get_or_insert_with(|| Conditions::of_stopped(&settings));
+        let mut conditions = replacement::conditions(&layout).unwrap_or_else(|| Conditions::of_stopped(&settings));
         if conditions.hashrates.is_empty() || options.hashrate.is_some() {
             conditions.hashrates.clear();
             conditions.speed = usual_speed;
@@ -146,7 +151,7 @@ impl Testnet {
         let mut supervisor = Supervisor::start_without_mistaken(&layout, plans, conditions.speed, note)?;
         supervisor.set_homes(homes);
         supervisor.advance_clock(settings.clock_ahead_seconds);
-        supervisor.set_links(conditions)?;
+        supervisor.set_links(&conditions)?;
         replacement::forget(&layout)?;
 
         let mut testnet = Testnet::around(supervisor, programs, settings, params.spacing_seconds);
@@ -175,10 +180,10 @@ fn usual_speed(params: &Params, settings: &Settings, options: &Options) -> f64 {
 }
 
 /// Puts a saved network into the directory.
-fn unpack(file: &Path, layout: &Layout, interrupts: &Interrupts) -> Result<Conditions, Error> {
+fn unpack(file: &Path, layout: &Layout, interrupts: &Interrupts) -> Result<(), Error> {
     // Another `up` may have made a network before we had the lock.
     saved::refuse_unless_empty(layout)?;
-    saved::unpack(file, layout, || interrupts.pause(Duration::ZERO)).inspect_err(|_| drop(delete(layout)))
+    saved::unpack(file, layout, || interrupts.pause(Duration::ZERO)).inspect_err(|_| drop(delete_all(layout)))
 }
 
 /// Stops nodes that an earlier `up` left behind because it was killed.

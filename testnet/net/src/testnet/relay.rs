@@ -97,6 +97,12 @@ impl Testnet {
         Some(format!("{problem}, so another run may give other hashes"))
     }
 
+    /// Whether blocks get from one node to the other over quick links.
+    pub(super) fn are_connected(&self, one: usize, other: usize) -> bool {
+        let sides = sides(0..self.settings.nodes.into(), &self.quick_links());
+        sides.iter().any(|side| side.contains(&one) && side.contains(&other))
+    }
+
     /// The links between nodes that are ready, except those that are cut or slow.
     fn quick_links(&self) -> Vec<Link> {
         let mut links = self.open_links();

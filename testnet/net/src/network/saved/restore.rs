@@ -1,66 +1,41 @@
 //! Takes an existing network back to a saved one: which files are replaced, which are deleted, and which stay.
 //!
-//! The command unpacks the file ([`Unpacked`]). The process that holds the directory's lock then makes a [`Plan`], and
+//! The command unpacks the file ([`unpack`]). The process that holds the directory's lock then makes a [`Plan`], and
 //! carries it out: the running `up`, or the command itself.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tally_process::files::{FileLock, LockError, beside, list_directory, open_lock_file_of, sync_name};
+use tally_process::files::{FileLock, LockError, beside, open_lock_file_of};
+use tally_process::system::mount_point;
 use tally_process::testnet::address_list;
 use tally_process::{shell, threads};
 
-use super::replacement::{self, CONDITIONS, FILES};
-use super::{Conditions, NODE_DIRS, NODE_FILES, UNPACKING, is_node, unpack_into};
+use super::staging::{Staging, Unpacked};
+use super::stores::check_stores;
+use super::{Conditions, is_node, replacement, unpack_into};
+use crate::files::node_files::{self, Handling};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::{Program, Settings, Wallet, people, rules, wallets};
-
-/// A node's files that no saved network has, but that describe its old chain, or would bring it back.
-const OF_OLD_CHAIN: [&str; 4] = ["rules.json", "rebuild-index", "checkpoint", "exported-blocks.hex"];
 
 /// How long a wallet's command may take to finish its change.
 const WALLET_LIMIT: Duration = Duration::from_secs(10);
 
-/// A saved network, unpacked and checked inside the network's directory. Dropping it removes what is left of it.
-#[derive(Debug)]
-pub struct Unpacked {
-    /// Tells it apart from those of other commands.
-    pub id: u32,
-    dir: PathBuf,
-}
+/// Unpacks a saved network inside the network's directory, and checks that its nodes can start from it.
+pub fn unpack(file: &Path, layout: &Layout, node: &Program) -> Result<Unpacked, Error> {
+    let unpacked = Unpacked::new(layout)?;
+    unpack_into(file, &unpacked, || Ok(()))?;
 
-impl Unpacked {
-    pub fn new(file: &Path, layout: &Layout) -> Result<Unpacked, Error> {
-        let id = getrandom::u32().map_err(Error::system("get random numbers"))?;
-        let unpacked = Unpacked { id, dir: directory(layout, id) };
+    require_same_genesis(file, layout, &Layout::open(Some(&unpacked.files()))?)?;
+    // Its network file may name other machines.
+    layout.check()?;
+    check_stores(file, &unpacked, node)?;
 
-        let new_files = unpacked.dir.join(FILES);
-        let conditions = unpack_into(file, &new_files, || Ok(()))?;
-        require_same_genesis(file, layout, &Layout::open(Some(&new_files))?)?;
-        // Its network file may name other machines.
-        layout.check()?;
-
-        sync_tree(&new_files).map_err(Error::file("write", &new_files))?;
-        files::save_json(&unpacked.dir.join(CONDITIONS), &conditions)?;
-        Ok(unpacked)
-    }
-}
-
-impl Drop for Unpacked {
-    fn drop(&mut self) {
-        // If this fails, the next `up` removes it. The parent stays while another command uses it.
-        let _ = fs::remove_dir_all(&self.dir);
-        let _ = self.dir.parent().map(fs::remove_dir);
-    }
-}
-
-fn directory(layout: &Layout, id: u32) -> PathBuf {
-    layout.dir().join(UNPACKING).join(format!("{id:08x}"))
+    unpacked.sync()?;
+    Ok(unpacked)
 }
 
 fn require_same_genesis(file: &Path, layout: &Layout, saved: &Layout) -> Result<(), Error> {
@@ -71,17 +46,6 @@ fn require_same_genesis(file: &Path, layout: &Layout, saved: &Layout) -> Result<
     let dir = layout.dir().display();
     let error = Error::other(format!("{} has another genesis block than the network in {dir}", file.display()));
     Err(error.with_hint(&format!("start it on its own: `testnet up --from {} --dir NEW`", shell::word(file))))
-}
-
-/// The old files are deleted next, so the new ones must survive a power cut.
-fn sync_tree(path: &Path) -> io::Result<()> {
-    if !path.is_dir() {
-        return File::options().write(true).open(path)?.sync_all();
-    }
-
-    let entries = list_directory(path)?;
-    entries.iter().try_for_each(|entry| sync_tree(&entry.path()))?;
-    entries.first().map_or(Ok(()), |entry| sync_name(&entry.path()))
 }
 
 /// What a command asks of the process that holds the lock.
@@ -126,7 +90,7 @@ pub fn restore_stopped(layout: &Layout, wallet: &Program, request: &Request) -> 
 /// What a restore will do. Making it changes nothing.
 pub(crate) struct Plan<'a> {
     layout: &'a Layout,
-    unpacked: PathBuf,
+    staging: Staging,
     /// The saved network's files.
     pub saved: Layout,
     pub conditions: Conditions,
@@ -153,16 +117,16 @@ impl<'a> Plan<'a> {
         // An earlier restore may have been interrupted.
         replacement::finish(layout)?;
 
-        let unpacked = directory(layout, id);
-        let conditions = files::load_json(layout, &unpacked.join(CONDITIONS))?;
+        let staging = Staging::of(layout, id);
+        let conditions = files::load_json(layout, &staging.conditions())?;
         let conditions = conditions.ok_or_else(|| Error::other("the unpacked files were deleted; try again"))?;
-        let saved = Layout::open(Some(&unpacked.join(FILES)))?;
+        let saved = Layout::open(Some(&staging.files()))?;
 
         let added = people::added(layout)?.into_iter().filter(|(_, added)| added.is_made_here).map(|(name, _)| name);
         let owners = Vec::from_iter(FIRST_OWNERS.map(str::to_owned).into_iter().chain(added));
         let added_later = owners.iter().filter(|owner| !saved.wallet(owner).exists()).cloned().collect();
 
-        let plan = Plan { layout, unpacked, saved, conditions, owners, added_later };
+        let plan = Plan { layout, staging, saved, conditions, owners, added_later };
         plan.require_same_keys(wallet)?;
         Ok(plan)
     }
@@ -217,7 +181,10 @@ impl<'a> Plan<'a> {
         let wallet_locks = self.owners.iter().map(|owner| self.lock_wallet(owner)).collect::<Result<_, _>>()?;
 
         let kept = self.leave_out_own_files()?;
-        replacement::commit(self.layout, &self.unpacked, &self.obsolete_files()?)?;
+        let obsolete = self.obsolete_files()?;
+        self.require_free_places(&obsolete)?;
+
+        self.staging.commit(&obsolete)?;
         Ok(Decided { restored: Restored { deleted: self.added_later, kept }, _wallet_locks: wallet_locks })
     }
 
@@ -265,13 +232,39 @@ impl<'a> Plan<'a> {
         }
     }
 
+    /// Fails if an old file cannot be deleted, or a new one cannot be moved to its place.
+    fn require_free_places(&self, obsolete: &[PathBuf]) -> Result<(), Error> {
+        let dir = self.layout.dir();
+        let refuse = |path: PathBuf, problem: &str| {
+            let error = Error::other(format!("cannot replace {}, because {problem}", path.display()));
+            Err(error.with_hint("nothing was restored, and the network is as it was"))
+        };
+
+        for path in obsolete.iter().map(|path| dir.join(path)).filter(|path| path.is_dir() && !path.is_symlink()) {
+            if mount_point(&path).ok() != path.parent().and_then(|parent| mount_point(parent).ok()) {
+                return refuse(path, "a disk is mounted there");
+            }
+        }
+
+        for name in self.saved.names()?.iter().filter(|name| !obsolete.contains(&PathBuf::from(name))) {
+            let path = dir.join(name);
+            if is_node(name) && path.symlink_metadata().is_ok() {
+                return refuse(path, "it is not a directory");
+            }
+            if path.is_dir() && !path.is_symlink() {
+                return refuse(path, "it is a directory");
+            }
+        }
+        Ok(())
+    }
+
     /// The old files that must be deleted. Wallets and settings are replaced in one step instead.
     fn obsolete_files(&self) -> Result<Vec<PathBuf>, Error> {
         let layout = self.layout;
         let mut paths = vec![layout.channels(), layout.class()];
 
         for node in layout.names()?.into_iter().filter(|name| is_node(name) && layout.node_dir(name).is_dir()) {
-            let names = NODE_FILES.iter().chain(&NODE_DIRS).chain(&OF_OLD_CHAIN);
+            let names = node_files::names(Handling::Saved).chain(node_files::names(Handling::Deleted));
             paths.extend(names.map(|name| layout.node_dir(&node).join(name)));
         }
 

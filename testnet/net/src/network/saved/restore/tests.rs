@@ -1,6 +1,6 @@
 use std::fs;
 
-use super::{Conditions, Plan};
+use super::{Conditions, Plan, Staging};
 use crate::files::Layout;
 use crate::network::Program;
 
@@ -15,7 +15,7 @@ fn two_unreadable_wallets_do_not_count_as_equal() {
 
     let plan = Plan {
         layout: &layout,
-        unpacked: dir.path().to_owned(),
+        staging: Staging::of(&layout, 0),
         saved,
         conditions: Conditions { date: 0, cut: Vec::new(), slow: Vec::new(), hashrates: Vec::new(), speed: 1.0 },
         owners: vec!["alice".to_owned()],
