@@ -132,6 +132,8 @@ pub enum Loss {
     PaidOtherwise {
         by: Txid,
     },
+    /// The local testnet has gone back, and not every node could be asked whether it has the transaction.
+    Undone,
     /// It spends from a transaction that the wallet does not send again.
     ParentWithheld,
     CoinMissing,

@@ -22,7 +22,7 @@ use tally_primitives::transaction::Transaction;
 use tally_process::files::{beside, read_rest};
 
 use self::log::{Log, MARK, MAX_BYTES};
-use super::replace::{check_place, open_regular, skip_mark};
+use super::replace::{check_place, open_regular, remove_if_marked, skip_mark};
 use super::wallet_file::{FileError, NONCE_SIZE, cipher};
 use crate::keys::{Account, Addresses, Both, Keychain};
 use crate::ledger::{Covered, Details, KnownBlock, Ledger, OwnedCoin, Record};
@@ -71,6 +71,11 @@ impl Cache {
         let written_block = ledger.blocks.last().copied();
         let cache = Cache { details, written_locks: counts(&locks), written_block, log, ..empty };
         (cache, Addresses::with_locks(account, prefix.clone(), locks), ledger)
+    }
+
+    /// Removes the cache of this wallet, because its chain is gone.
+    pub fn remove(wallet: &Path) {
+        remove_if_marked(&cache_path(wallet), MARK);
     }
 
     pub fn details(&self, txid: &Txid) -> Option<&Details> {

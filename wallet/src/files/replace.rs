@@ -162,6 +162,14 @@ pub(crate) fn skip_mark(file: &mut File, mark: &[u8]) -> io::Result<bool> {
     Ok(is_marked)
 }
 
+/// Removes a file that begins with this mark. Any other file is not ours. One that cannot be removed could not be
+/// written either.
+pub(crate) fn remove_if_marked(path: &Path, mark: &[u8]) {
+    if open_regular(path).is_some_and(|mut file| skip_mark(&mut file, mark).unwrap_or(false)) {
+        let _ = fs::remove_file(path);
+    }
+}
+
 /// The path without links. A file that does not exist keeps the path it was given.
 pub fn real_path(path: &Path) -> PathBuf {
     fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())

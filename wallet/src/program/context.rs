@@ -258,7 +258,8 @@ impl Context {
         network::check_mark(closed.mark(), &params)?;
 
         let is_encrypted = closed.is_encrypted();
-        let wallet = Wallet::without_cache(self.decrypt(closed)?, params, self.events())?;
+        let mut wallet = Wallet::without_cache(self.decrypt(closed)?, params, self.events())?;
+        wallet.testnet = self.testnet();
         // The list would reveal what a passphrase hides.
         if !is_encrypted && self.is_of_testnet_person() {
             let addresses = Addresses::new(&wallet.account, wallet.params.address_prefix.clone());
@@ -297,7 +298,10 @@ impl Context {
         let closed = Closed::read(&self.wallet).ok()?;
         let params = self.params(Some(closed.mark())).ok()?;
         let passphrase = if closed.is_encrypted() { Some(self.passphrase.without_asking().ok()??) } else { None };
-        Wallet::new(closed.open(passphrase.as_ref()).ok()?, params, self.events()).ok()
+
+        let mut wallet = Wallet::new(closed.open(passphrase.as_ref()).ok()?, params, self.events()).ok()?;
+        wallet.testnet = self.testnet();
+        Some(wallet)
     }
 
     /// Makes the error about a mistyped address show how addresses of the wallet's own network begin. Addresses are

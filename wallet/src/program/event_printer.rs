@@ -131,6 +131,7 @@ impl EventPrinter {
                     "is not sent again, because a later transaction of yours, {by}, pays a recipient the same amount"
                 )
             }
+            Loss::Undone => "is not sent again, because the local testnet has gone back".to_owned(),
             Loss::ParentWithheld => {
                 "is lost: it spends from a transaction that this wallet does not send again".to_owned()
             }

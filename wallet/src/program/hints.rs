@@ -284,6 +284,7 @@ fn for_order(error: &OrderError) -> Hint {
         | OrderError::MayConfirm { .. }
         | OrderError::NotStuck { .. }
         | OrderError::Finished { .. }
+        | OrderError::Forgotten { .. }
         | OrderError::Unknown { .. } => Hint::new("`wallet orders` lists the orders"),
         OrderError::NoRecipient { .. } => Hint::new("`wallet coins` shows where the coins are"),
         OrderError::Stopped { .. } => {

@@ -80,7 +80,7 @@ pub(super) enum Progress {
 pub enum WaitError {
     #[error("it has {confirmations} of {wanted} confirmations after {seconds} s")]
     TimedOut { confirmations: u32, wanted: u32, seconds: u32 },
-    #[error("the wallet file was replaced, and no longer has that order")]
+    #[error("the wallet no longer has that order: its file was replaced, or its local testnet has gone back")]
     OrderGone,
     #[error("{0}")]
     Lost(String),

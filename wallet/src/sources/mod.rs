@@ -3,6 +3,7 @@
 pub mod light;
 mod package;
 mod scan;
+mod testnet_search;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -32,6 +33,7 @@ use crate::keys::KeysError;
 
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
 pub use tally_wallet_core::plan::Parents;
+pub use testnet_search::search_testnet;
 
 pub type Result<T, E = NodesError> = core::result::Result<T, E>;
 

@@ -116,6 +116,8 @@ pub enum OrderError {
     NotStuck { order: OrderId, txid: Txid, status: Status },
     #[error("order {order} is finished, and needs nothing")]
     Finished { order: OrderId },
+    #[error("order {order} was undone when the local testnet went back: nothing was sent")]
+    Forgotten { order: OrderId },
     #[error("this wallet has no order {order}")]
     Unknown { order: OrderId },
 }

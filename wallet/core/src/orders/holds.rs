@@ -17,7 +17,7 @@ use super::{Attempt, Book, Order, OrderId, Review, Status, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hold {
-    /// It takes the payment's coins, or pays the same.
+    /// It takes the payment's coins, or pays the same. The payment itself, if the local testnet has undone it.
     rival: Txid,
     /// Whether the rival only pays the coins back. Then an equal payment makes this one again.
     is_cancellation: bool,
@@ -29,7 +29,16 @@ impl Book {
     /// The transaction because of which this one is on hold.
     #[doc(hidden)]
     pub fn held_by(&self, txid: &Txid) -> Option<Txid> {
-        self.holds.get(txid).map(|hold| hold.rival)
+        self.holds.get(txid).map(|hold| hold.rival).filter(|rival| rival != txid)
+    }
+
+    /// Whether this transaction is on hold because the local testnet has gone back.
+    pub fn is_undone(&self, txid: &Txid) -> bool {
+        self.holds.get(txid).is_some_and(|hold| hold.rival == *txid)
+    }
+
+    pub(super) fn hold_without_rival(&mut self, txid: Txid) {
+        self.holds.entry(txid).or_insert(Hold { rival: txid, is_cancellation: false, is_told: false });
     }
 
     /// The hold on the order's newest payment.

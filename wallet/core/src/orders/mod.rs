@@ -26,6 +26,7 @@
 //! | `machine.rs` | how does an order change? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
+//! | `going_back.rs` | which orders does a local testnet undo when it goes back? |
 //!
 //! `tests/checker.rs` explores every state of small worlds with these functions.
 
@@ -33,6 +34,7 @@ mod agreement;
 mod batch;
 mod commands;
 mod doubt;
+mod going_back;
 mod graph;
 mod holds;
 mod machine;
@@ -52,6 +54,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::params::ChainId;
 use tally_primitives::units::{Amount, Height};
 
 use crate::label::Label;
@@ -61,6 +64,7 @@ pub use agreement::Agreement;
 pub use batch::Transfers;
 pub use commands::{Balances, Caller, Intent, Options, OrderError, SendRequest, Step};
 pub use doubt::{Doubt, StatusChange};
+pub use going_back::Survivors;
 pub use graph::{Graph, Stored, in_hex};
 pub use machine::{Answer, Circumstances, CoinChoice, Command, Effect, Event, Facts, Sending, Signed};
 pub use receipts::Receipt;
@@ -90,6 +94,10 @@ pub struct Book {
     holds: BTreeMap<Txid, holds::Hold>,
     outcomes: receipts::Outcomes,
     highest_tip: Option<Height>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chain: Option<ChainId>,
+    #[serde(skip_serializing_if = "going_back::Forgotten::is_empty")]
+    forgotten: going_back::Forgotten,
 }
 
 /// The number of an order, from 1 on. A book never gives it to another order.
@@ -222,6 +230,7 @@ impl Book {
     fn index_of(&self, id: OrderId) -> Result<usize, OrderError> {
         match self.orders.binary_search_by_key(&id, Order::id) {
             Ok(index) => Ok(index),
+            Err(_) if self.forgotten.ids.contains(&id) => Err(OrderError::Forgotten { order: id }),
             Err(_) if (OrderId(1)..=self.last_id).contains(&id) => Err(OrderError::Finished { order: id }),
             Err(_) => Err(OrderError::Unknown { order: id }),
         }

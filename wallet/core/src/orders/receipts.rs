@@ -5,6 +5,7 @@
 //! payment. A cancelled order that still has its receipt is refused with exit code 4, as scripts expect.
 
 use std::collections::BTreeSet;
+use std::mem;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
@@ -29,6 +30,9 @@ pub struct Receipt {
     pub txid: Txid,
     pub fee: Amount,
     pub size: usize,
+    /// The other attempts of a finished order with a purpose. A local testnet may go back to one of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_txids: Vec<Txid>,
     /// When the order was made. Wallet files of format 4 did not store it.
     pub time: Option<UnixTime>,
     /// Whether the transaction pays other recipients or amounts than the order names.
@@ -52,11 +56,16 @@ impl Receipt {
             txid,
             fee: Amount::ZERO,
             size: 0,
+            other_txids: Vec::new(),
             time: None,
             pays_otherwise: false,
             doubt: Doubt::default(),
             options: None,
         }
+    }
+
+    pub(super) fn txids(&self) -> impl Iterator<Item = Txid> {
+        self.other_txids.iter().copied().chain([self.txid])
     }
 
     /// Whether only a `send` with its purpose needs it.
@@ -76,6 +85,11 @@ impl Outcome {
     fn new(order: OrderRef, receipt: &Receipt) -> Outcome {
         let [a, b, c, d, ..] = *receipt.txid.as_bytes();
         Outcome { order, status: receipt.status, txid_prefix: [a, b, c, d] }
+    }
+
+    fn parse(text: &str, status: Status) -> Option<Outcome> {
+        let (order, prefix) = text.split_once('=')?;
+        Some(Outcome { order: order.parse().ok()?, status, txid_prefix: const_hex::decode_to_array(prefix).ok()? })
     }
 }
 
@@ -98,11 +112,28 @@ impl Outcomes {
         list.push_str(&format!(" {}={}", outcome.order, const_hex::encode(outcome.txid_prefix)));
     }
 
+    /// Keeps the outcomes of these orders and transactions, and returns the orders of the others.
+    pub(super) fn remove_all_but(&mut self, orders: &BTreeSet<OrderId>, txids: &BTreeSet<Txid>) -> Vec<OrderRef> {
+        let prefixes: BTreeSet<&[u8]> = txids.iter().map(|txid| &txid.as_bytes()[..4]).collect();
+        let Outcomes { settled, cancelled, failed } = mem::take(self);
+
+        let mut removed = Vec::new();
+        for (list, status) in [(settled, Status::Settled), (cancelled, Status::Cancelled), (failed, Status::Failed)] {
+            for outcome in list.split_whitespace().filter_map(|text| Outcome::parse(text, status)) {
+                if orders.contains(&outcome.order.id()) || prefixes.contains(&outcome.txid_prefix[..]) {
+                    self.add(outcome);
+                } else {
+                    removed.push(outcome.order);
+                }
+            }
+        }
+        removed
+    }
+
     fn find(&self, id: OrderId) -> Option<Outcome> {
         let find_in = |list: &str, status| {
             let start = list.rfind(&format!(" {id}-"))?;
-            let (order, prefix) = list[start..].split_whitespace().next()?.split_once('=')?;
-            Some(Outcome { order: order.parse().ok()?, status, txid_prefix: const_hex::decode_to_array(prefix).ok()? })
+            Outcome::parse(list[start..].split_whitespace().next()?, status)
         };
         find_in(&self.settled, Status::Settled)
             .or_else(|| find_in(&self.cancelled, Status::Cancelled))
@@ -131,6 +162,7 @@ impl Review<'_> {
             txid: attempt.txid,
             fee: attempt.fee,
             size: transaction.map_or(0, Transaction::encoded_size),
+            other_txids: Vec::new(),
             time: order.attempts.first().map(|first| first.time),
             pays_otherwise: !attempt.is_cancellation && transaction.is_some_and(differs)
                 || self.partial_payment(order).is_some_and(rival_differs),
@@ -242,6 +274,10 @@ impl Book {
             }
         } else {
             receipt.doubt.end();
+        }
+        if receipt.purpose.is_some() {
+            let attempts = order.attempts.iter().map(|attempt| attempt.txid);
+            receipt.other_txids = attempts.filter(|txid| *txid != receipt.txid).collect();
         }
         if receipt.purpose.is_some() || receipt.doubt.exists() || order.is_abandoned {
             self.receipts.push(receipt);

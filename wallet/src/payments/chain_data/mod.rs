@@ -7,7 +7,7 @@ mod tip_tracker;
 use std::collections::BTreeSet;
 
 use tally_primitives::hash::BlockHash;
-use tally_primitives::params::Params;
+use tally_primitives::params::{ChainId, Params};
 use tally_primitives::units::Amount;
 
 use self::tip_tracker::TipTracker;
@@ -17,6 +17,7 @@ use crate::files::cache::Cache;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, Addresses, KeyPath};
 use crate::ledger::{Ledger, Rows, Snapshot};
+use crate::orders::Book;
 use crate::sources::{Nodes, Scope, scan_chain, scan_far};
 
 pub(super) use excerpt::ExcerptQuery;
@@ -30,12 +31,21 @@ pub(super) struct ChainData {
     /// Keeps both on disk between commands.
     pub cache: Cache,
     pub tips: TipTracker,
+    /// Which chain of the local testnet all this is about, since the first sync.
+    pub of_testnet: Option<TestnetChain>,
     /// The addresses in unconfirmed transactions.
     pub used_in_mempool: BTreeSet<KeyPath>,
     /// The tip at which the wallet last looked for the change of payment channels.
     pub channels_checked_at: Option<BlockHash>,
     /// Set while the ledger is only an excerpt, with enough coins for this amount.
     excerpt_for: Option<Amount>,
+}
+
+#[derive(Debug)]
+pub(super) struct TestnetChain {
+    pub id: ChainId,
+    /// Whether the wallet file was put back together with it.
+    pub has_restored_wallet: bool,
 }
 
 impl ChainData {
@@ -45,6 +55,7 @@ impl ChainData {
             ledger: Ledger::default(),
             cache: Cache::empty(account, &params.genesis_hash()),
             tips: TipTracker::new(events),
+            of_testnet: None,
             used_in_mempool: BTreeSet::new(),
             channels_checked_at: None,
             excerpt_for: None,
@@ -53,6 +64,12 @@ impl ChainData {
 
     pub fn excerpt_for(&self) -> Option<Amount> {
         self.excerpt_for
+    }
+
+    /// Whether the book is still about an earlier chain of the local testnet.
+    pub fn has_outlived(&self, book: &Book) -> bool {
+        let Some(current) = &self.of_testnet else { return false };
+        !current.has_restored_wallet && book.chain().is_some_and(|id| *id != current.id)
     }
 
     /// Whether the ledger differs from the cache in more than its tip.
@@ -71,7 +88,7 @@ impl ChainData {
     pub fn scan(&mut self, nodes: &mut Nodes, file: &WalletFile, keychains: Rows) -> Result<Snapshot> {
         let book = &file.state().book;
         let last_seen = self.ledger.blocks.last().map(|block| block.height);
-        self.tips.remember_tip(book.highest_tip());
+        self.tips.remember_tip(book.highest_tip().filter(|_| !self.has_outlived(book)));
         self.tips.remember_ledger(&self.ledger);
 
         let ChainData { addresses, ledger, .. } = self;

@@ -109,6 +109,8 @@ impl Wallet {
 }
 
 fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) -> Result<SyncedState> {
+    wallet.follow_testnet(nodes);
+
     // Before any of these transactions is forgotten: a pruned node may not know their recipients later.
     for (txid, stored) in &wallet.file.state().book.graph().0 {
         wallet.chain.cache.learn(*txid, &stored.transaction);
@@ -117,6 +119,11 @@ fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) ->
     // 1. Fetch the wallet's transactions and coins, and find out where those of the orders are.
     let snapshot = scan_and_report_lag(wallet, nodes, options.excerpt_for)?;
     let mut synced = observe(wallet, nodes, snapshot)?;
+
+    // The scan may have seen two chains. The payments that it misses must not be sent to the new one.
+    if wallet.has_missed_a_new_chain() {
+        return catch_up(wallet, nodes, options);
+    }
 
     if options.orders != OrderHandling::Observe {
         // 2. Work out the new book, what to send again and what to report.
@@ -154,7 +161,7 @@ fn commit(
         locked.rescan(wallet, nodes)?;
         update = OrderUpdate::plan(wallet, &locked, &Refusals::new(), options)?;
     }
-    if !update.to_resend.is_empty() {
+    if !update.to_resend.is_empty() && !wallet.has_missed_a_new_chain() {
         let refusals = locked.resend(wallet, nodes, &update.to_resend)?;
         update = OrderUpdate::plan(wallet, &locked, &refusals, options)?;
     }

@@ -7,7 +7,7 @@ use tally_rpc::error::FORBIDDEN;
 use crate::events::{Absence, Difference, Loss, Obstacle, Outcome, PaymentEvent};
 use crate::keys::Account;
 use crate::ledger::{ChangeSet, saturating_sum};
-use crate::orders::{Attempt, Book, Fate, Order, Review, Status, StatusChange, View};
+use crate::orders::{Attempt, Book, Fate, Order, OrderRef, Review, Status, StatusChange, View};
 use crate::payments::history::{Payees, payees_of};
 use crate::payments::notes::inherit_notes;
 use crate::payments::synced_state::Refusals;
@@ -41,6 +41,20 @@ pub(super) fn describe_changes(
         }
     };
     changes.iter().filter_map(describe).collect()
+}
+
+/// A line of the wallet's stored news, so that it waits for the owner.
+pub(super) fn describe_forgotten(orders: &[OrderRef]) -> Option<String> {
+    const MAX_NAMED: usize = 20;
+
+    let named = Vec::from_iter(orders.iter().take(MAX_NAMED).map(OrderRef::to_string)).join(", ");
+    let undone = match orders.len() {
+        0 => return None,
+        1 => format!("order {named}"),
+        2..=MAX_NAMED => format!("the orders {named}"),
+        count => format!("the orders {named} and {} more", count - MAX_NAMED),
+    };
+    Some(format!("the local testnet has gone back, and has undone {undone}; the wallet does not send that again"))
 }
 
 /// Labels and frozen coins move to the attempt that has arrived.
@@ -142,6 +156,7 @@ fn cause_of_loss(synced: &SyncedState, review: &Review<'_>, attempt: &Attempt) -
     match review.fate(attempt.txid) {
         Fate::Blocked { by: Some(by) } => Loss::DoubleSpent { by },
         Fate::Held if attempt.is_withdrawn => Loss::LeftMempool,
+        _ if book.is_undone(&attempt.txid) => Loss::Undone,
         Fate::Held => match book.held_by(&attempt.txid) {
             // If this transaction took its coins, the attempt would be blocked.
             Some(by) if synced.view().own_payments.iter().any(|own| own.txid == by) => Loss::PaidOtherwise { by },

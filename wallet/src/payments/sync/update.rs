@@ -2,7 +2,7 @@
 
 use tally_primitives::hash::Txid;
 
-use super::news::{describe_changes, moved_notes, unanswered_in};
+use super::news::{describe_changes, describe_forgotten, moved_notes, unanswered_in};
 use super::{OrderHandling, SyncOptions};
 use crate::events::PaymentEvent;
 use crate::ledger::{ChangeSet, Ledger};
@@ -32,6 +32,7 @@ impl OrderUpdate {
         let mut book = synced.book().clone();
         let mut view = synced.view().clone();
         let mut update = OrderUpdate::default();
+        update.notes.news.extend(describe_forgotten(&synced.forgotten));
 
         if may_resend {
             update.to_resend = synced.review().to_send();
@@ -53,7 +54,7 @@ impl OrderUpdate {
 
             update.book_before_events = (book.doubts() != wallet.file.state().book.doubts()).then(|| book.clone());
             update.events = describe_changes(wallet, synced, &changes, refusals, options.is_for_contract);
-            update.notes = moved_notes(wallet, synced, &changes);
+            update.notes.merge(moved_notes(wallet, synced, &changes));
             match options.plain_send {
                 Some(_) => book.note_news_printed_by_send(&view),
                 None => drop(book.handle(&mut view, Event::NewsPrinted)?),

@@ -40,6 +40,8 @@ pub struct SyncedState {
     blind_spots: Vec<BlindSpot>,
     earlier_book: Book,
     pub(super) foreign: ForeignHistory,
+    /// The stored orders that its book lacks, because the local testnet has undone them.
+    pub(super) forgotten: Vec<OrderRef>,
 }
 
 impl SyncedState {

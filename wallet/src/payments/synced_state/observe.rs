@@ -23,8 +23,10 @@ use crate::sources::{Nodes, read_coins};
 /// the scan just before.
 pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Result<SyncedState> {
     let keychain_of = |lock: &LockHash| wallet.chain.addresses.path_of(lock).map(|path| path.keychain);
-    let book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
-    observe_book(wallet, nodes, snapshot, book)
+    let mut book = wallet.file.state().upgraded_book(keychain_of, &wallet.params.address_prefix);
+    let forgotten = wallet.follow_testnet_with(&mut book, nodes, &snapshot)?;
+
+    Ok(SyncedState { forgotten, ..observe_book(wallet, nodes, snapshot, book)? })
 }
 
 impl SyncedState {
@@ -81,7 +83,7 @@ fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut 
 
     let blind_spots = blind_spots_of(wallet, nodes, &snapshot);
     let earlier_book = book.clone();
-    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_book, foreign };
+    let mut synced = SyncedState { snapshot, book, view, blind_spots, earlier_book, foreign, forgotten: Vec::new() };
     synced.find_own_payments(wallet, nodes)?;
     synced.hold_paid_otherwise(nodes)?;
     Ok(synced)

@@ -2,11 +2,13 @@
 //! chain, so they belong to the [`SyncedState`](super::SyncedState).
 
 mod addresses;
+mod local_testnet;
 mod policies;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
+use tally_process::testnet::LocalTestnet;
 
 use super::chain_data::{ChainData, ExcerptQuery};
 use super::{Result, WithheldCoins};
@@ -27,6 +29,8 @@ pub struct Wallet {
     pub file: WalletFile,
     pub account: Account,
     pub params: Params,
+    /// The local testnet that it belongs to.
+    pub testnet: Option<LocalTestnet>,
     pub(crate) events: EventSink,
     pub(super) chain: ChainData,
 }
@@ -52,7 +56,7 @@ impl Wallet {
 
         let account = file.keys.account(CoinType::from(&params.address_prefix))?;
         let chain = ChainData::empty(&account, &params, events.clone());
-        Ok(Wallet { file, account, params, events, chain })
+        Ok(Wallet { file, account, params, testnet: None, events, chain })
     }
 
     pub fn load_cache(&mut self) {
@@ -91,7 +95,9 @@ impl Wallet {
     /// Asks the nodes for the transactions and coins of the addresses that `keychains` reach. With `excerpt_for`, it
     /// fetches only enough coins for that amount, if possible.
     pub(super) fn scan(&mut self, nodes: &mut Nodes, keychains: Rows, excerpt_for: Option<Amount>) -> Result<Snapshot> {
-        if let Some(amount) = excerpt_for.filter(|_| self.file.state().first_gap.is_none()) {
+        let state = self.file.state();
+        let needs_all_history = state.first_gap.is_some() || self.chain.has_outlived(&state.book);
+        if let Some(amount) = excerpt_for.filter(|_| !needs_all_history) {
             let query = ExcerptQuery {
                 amount,
                 keychains,
@@ -141,11 +147,16 @@ impl Wallet {
 
     /// See [`Archive::receipts`].
     pub fn archived_receipts(&self, purpose: Option<&Label>) -> Result<Vec<Receipt>, FileError> {
-        self.archive()?.receipts(self.params.genesis_hash(), purpose)
+        self.archive()?.receipts(self.params.genesis_hash(), purpose).map(|all| self.unless_forgotten(all))
     }
 
     /// See [`Archive::newest`].
     pub fn newest_archived(&self, count: usize) -> Result<Vec<Receipt>, FileError> {
-        self.archive()?.newest(self.params.genesis_hash(), count)
+        self.archive()?.newest(self.params.genesis_hash(), count).map(|all| self.unless_forgotten(all))
+    }
+
+    fn unless_forgotten(&self, mut archived: Vec<Receipt>) -> Vec<Receipt> {
+        archived.retain(|receipt| !self.file.state().book.has_forgotten(receipt));
+        archived
     }
 }

@@ -472,8 +472,7 @@ impl LightClient {
         let owner = addresses.lock(KeyPath { keychain: Keychain::Receive, index: 0 })?;
         if self.known.as_ref().is_some_and(|known| known.owner != owner) {
             // The findings for another account do not help, and peers announce unconfirmed payments only after the handshake.
-            self.known = None;
-            self.peers.clear();
+            self.forget_chain();
         }
         self.connect();
         let mut known = match self.known.take() {
@@ -489,6 +488,12 @@ impl LightClient {
         let Found { update, changes, witnessed } = found.ok_or_else(|| self.no_peer())?;
         self.report_doubts(update.tip.height, witnessed);
         Ok((update, changes))
+    }
+
+    /// The next sync begins with the files on disk, and with new connections.
+    pub fn forget_chain(&mut self) {
+        self.known = None;
+        self.peers.clear();
     }
 
     /// From now on, searches filters only for the addresses that a usual sync with these rows watches.

@@ -21,9 +21,12 @@ use super::LightError;
 use super::chain::{HeaderChain, MAX_HEADERS};
 use super::transactions::Transactions;
 use crate::events::{EventSink, FileEvent};
-use crate::files::replace::{check_place, open_regular, skip_mark, write_beside_wallet};
+use crate::files::replace::{check_place, open_regular, remove_if_marked, skip_mark, write_beside_wallet};
 use crate::files::wallet_file::FileError;
 use crate::ledger::Covered;
+
+const HEADERS_ENDING: &str = ".headers";
+const FINDINGS_ENDING: &str = ".light";
 
 /// The first bytes of the file of headers. In version 0.1.0 it began with the genesis header.
 const HEADERS_MARK: &[u8] = b"tallystick headers\n";
@@ -81,7 +84,8 @@ pub struct Memory {
 impl Memory {
     /// `owner` is the lock of the wallet's first address.
     pub fn new(wallet: &Path, owner: LockHash, genesis: BlockHash, events: EventSink) -> Memory {
-        let (headers, findings) = (beside(wallet, ".headers"), beside(wallet, ".light"));
+        let headers = beside(wallet, HEADERS_ENDING);
+        let findings = beside(wallet, FINDINGS_ENDING);
         Memory { headers, findings, owner, genesis, written: None, is_noted: false, events }
     }
 
@@ -170,6 +174,12 @@ impl Memory {
         self.written = Some(now);
         Ok(())
     }
+}
+
+/// Removes the files of this wallet, because their chain is gone.
+pub fn remove(wallet: &Path) {
+    remove_if_marked(&beside(wallet, FINDINGS_ENDING), FINDINGS_MARK);
+    remove_if_marked(&beside(wallet, HEADERS_ENDING), HEADERS_MARK);
 }
 
 /// The part after the checksum, if the checksum is right.
