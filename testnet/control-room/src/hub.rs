@@ -4,7 +4,7 @@
 //! request. At other times it follows the nodes' events, and hardly polls.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -12,8 +12,9 @@ use tally_net::files::Layout;
 use tally_net::network::{Clock, NodeState, Person};
 use tally_net::nodes::{Health, client_with};
 use tally_primitives::owners::Owners;
+use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
-use tally_process::testnet::LocalTestnet;
+use tally_process::testnet::{Chain, LocalTestnet};
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::{Event, WalletView};
 use tally_stage::view_model::{Setup, ViewModel};
@@ -50,8 +51,6 @@ pub(crate) struct Hub {
     use_began: Notify,
     /// Wakes the thread in [`Hub::wait_for_page`]. It belongs to the lock of `model`.
     page_opened: Condvar,
-    /// How often the network has gone back to a saved state. It changes under the lock of `model`.
-    restores: AtomicU32,
     is_closing: AtomicBool,
     pub clock: Clock,
 }
@@ -69,7 +68,6 @@ impl Hub {
             last_use: Mutex::default(),
             use_began: Notify::new(),
             page_opened: Condvar::new(),
-            restores: AtomicU32::new(0),
             is_closing: AtomicBool::new(false),
             clock: Clock::default(),
         })
@@ -84,23 +82,30 @@ impl Hub {
     /// Forgets what the nodes have reported, because they go back to a saved state with these people.
     pub fn start_again(&self, people: &[Person]) {
         let wallets = wallet_views(people, self.nodes().len());
+        let chain = self.read_chain();
         self.with(|model, now_ms| {
-            self.restores.fetch_add(1, Ordering::Relaxed);
             model.start_again(now_ms);
+            model.chain = chain;
             model.set_wallets(wallets);
             *lock(&self.journal) = Journal::default();
         });
         lock(&self.warnings).clear();
     }
 
-    /// What an observer has read before this number changed is about another chain.
-    pub fn restores(&self) -> u32 {
-        self.restores.load(Ordering::Relaxed)
+    /// What an observer has read before this changed is about another chain.
+    pub fn chain(&self) -> Option<ChainId> {
+        self.with(|model, _| model.chain.clone())
+    }
+
+    fn read_chain(&self) -> Option<ChainId> {
+        Chain::in_directory(self.layout.get()?.dir()).map(|chain| chain.id)
     }
 
     /// Call this if the network has a directory on this machine.
     pub fn set_layout(&self, layout: &Layout) {
         self.layout.get_or_init(|| layout.clone());
+        let chain = self.read_chain();
+        self.with(|model, _| model.chain = chain);
     }
 
     /// Reads the addresses that the people's wallets list.

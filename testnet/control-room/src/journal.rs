@@ -35,6 +35,15 @@ impl Journal {
     pub fn hear(&mut self, events: &[Event], own_nodes: usize, now_ms: u64) {
         for event in events {
             match *event {
+                // What was confirmed before the room has seen it is not news.
+                Event::State(ref state) => {
+                    let is_old =
+                        |payment: &&PaymentView| payment.seen_ms <= state.opened_ms && payment.nodes.is_empty();
+                    for payment in state.payments.iter().filter(is_old) {
+                        self.reported.retain(|txid| *txid != payment.txid);
+                        self.reported.push_front(payment.txid);
+                    }
+                }
                 Event::Payment { ref payment } if !self.reported.contains(&payment.txid) => {
                     self.payments.retain(|known| known.txid != payment.txid);
                     self.payments.push(payment.clone());

@@ -15,6 +15,7 @@ use tally_net::nodes::client_with;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::owners::Owners;
+use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint};
 use tally_primitives::units::Height;
@@ -139,8 +140,8 @@ impl Observer {
 
 struct Session<'a> {
     observer: &'a Observer,
-    /// [`Hub::restores`] when the session began.
-    restores: u32,
+    /// [`Hub::chain`] when the session began.
+    chain: Option<ChainId>,
     client: Client,
     socket: WebSocket<TcpStream>,
     asked: Instant,
@@ -150,6 +151,7 @@ struct Session<'a> {
     /// Whether its mempool changed since it was asked last.
     has_traffic: bool,
     lost: bool,
+    has_read_earlier_payments: bool,
     last_read_ahead: Instant,
     /// New blocks and transactions whose senders the node must still be asked for.
     untraced: VecDeque<(PulseKind, String)>,
@@ -158,7 +160,7 @@ struct Session<'a> {
 
 impl<'a> Session<'a> {
     fn open(observer: &'a Observer, addresses: Addresses, auth: Auth) -> Result<Session<'a>, Over> {
-        let restores = observer.hub.restores();
+        let chain = observer.hub.chain();
         let socket = subscribe(&addresses, &user_password(&auth)?)?;
         let client = client_with(&addresses, auth);
         if let Some(identity) = client.network_info()?.node_id {
@@ -167,7 +169,7 @@ impl<'a> Session<'a> {
         let now = Instant::now();
         Ok(Session {
             observer,
-            restores,
+            chain,
             client,
             socket,
             asked: now,
@@ -175,6 +177,7 @@ impl<'a> Session<'a> {
             ask_soon: false,
             has_traffic: false,
             lost: true,
+            has_read_earlier_payments: false,
             last_read_ahead: now,
             untraced: VecDeque::new(),
             traced: now,
@@ -211,8 +214,7 @@ impl<'a> Session<'a> {
 
     /// Changes the view model. Fails if the network was restored, because events of the old chain may still be unread.
     fn update<R>(&self, change: impl FnOnce(&mut ViewModel, u64) -> R) -> Result<R, Over> {
-        let hub = &self.observer.hub;
-        hub.with(|model, now_ms| (hub.restores() == self.restores).then(|| change(model, now_ms))).ok_or(Over)
+        self.observer.hub.with(|model, now_ms| (model.chain == self.chain).then(|| change(model, now_ms))).ok_or(Over)
     }
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
@@ -272,6 +274,9 @@ impl<'a> Session<'a> {
         }
         if std::mem::take(&mut self.lost) {
             self.ask_for_payments()?;
+        }
+        if !self.has_read_earlier_payments {
+            self.ask_for_earlier_payments()?;
         }
         self.ask_who_pays()
     }
@@ -406,6 +411,28 @@ impl<'a> Session<'a> {
             self.update(|model, now_ms| model.waiting(node, *txid, entry.fees.base, size, now_ms))?;
         }
         Ok(())
+    }
+
+    /// Names the payments that were confirmed before the room opened, or before the network was saved.
+    fn ask_for_earlier_payments(&mut self) -> Result<(), Over> {
+        let Some(txids) = self.update(|model, _| model.earlier_payments(self.observer.index))? else { return Ok(()) };
+        self.has_read_earlier_payments = true;
+
+        let mut payments = Vec::new();
+        for txid in txids {
+            payments.extend(self.read_payment(&txid)?);
+        }
+        self.update(|model, _| {
+            for PaymentDetails { info, owners } in payments {
+                let payment = decoded(&info);
+                model.payments.learn_owners(&payment, &owners);
+                model.list_earlier(
+                    &payment,
+                    info.fee.unwrap_or_default(),
+                    u32::try_from(info.size).unwrap_or(u32::MAX),
+                );
+            }
+        })
     }
 
     fn is_crowd_payment(&self, txid: &Txid) -> bool {

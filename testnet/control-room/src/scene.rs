@@ -1,11 +1,13 @@
 //! Undoes what a scene of the page has changed, when it ends or its last page closes. A closed page cannot do this
-//! itself. Changes that the user makes in the meantime stay.
+//! itself. Changes that the user makes in the meantime stay. A restore ends the scene, and nothing is undone: the saved
+//! state counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_net::files::Error;
+use tally_net::network::saved::restore::{Reply, Request};
 use tally_net::testnet::Outcome;
 use tally_primitives::sync::lock;
 use tally_testnet_core::answer::Answer;
@@ -48,10 +50,24 @@ impl Scene {
     }
 
     pub fn join(&self, page: PageId) {
-        let Pages { open, playing, deserted_since, .. } = &mut *lock(&self.pages);
+        let Pages { open, playing, deserted_since, is_stale, .. } = &mut *lock(&self.pages);
         playing.retain(|other| open.contains(other));
         playing.insert(page);
         *deserted_since = None;
+        *is_stale = false;
+    }
+
+    /// No scene changes or undoes anything during the restore.
+    pub fn restore(&self, controls: &Controls, request: &Request) -> Result<Reply, Error> {
+        let mut changes = lock(&self.changes);
+        let chain = controls.hub.chain();
+        let reply = controls.restore(request);
+
+        if controls.hub.chain() != chain {
+            *changes = Changes::default();
+            lock(&self.pages).is_stale = true;
+        }
+        reply
     }
 
     pub fn leave(&self, page: PageId, controls: &Controls) {
@@ -67,6 +83,10 @@ impl Scene {
 
     /// Carries out a control of the scene or of the user.
     pub fn run(&self, controls: &Controls, action: &Action, is_of_scene: bool) -> Result<Outcome, Error> {
+        if is_of_scene && lock(&self.pages).is_stale {
+            return Err(Error::other("the scene has ended, because the network has gone back to a saved state"));
+        }
+
         let changes_links =
             matches!(action, Action::Cut { .. } | Action::Slow { .. } | Action::Heal { .. } | Action::Partition { .. });
         if !changes_links && !matches!(action, Action::Speed { .. } | Action::Attack { .. }) {
@@ -128,6 +148,8 @@ struct Pages {
     playing: BTreeSet<PageId>,
     deserted_since: Option<Instant>,
     is_loading: bool,
+    /// Whether no scene has begun since the last restore. Controls of an earlier one may still be on their way.
+    is_stale: bool,
 }
 
 impl Pages {

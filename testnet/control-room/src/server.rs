@@ -476,8 +476,11 @@ async fn restore(State(app): State<App>, request: Request) -> Response {
     let Some(controls) = controls_for(&app, request.headers()) else {
         return refuse_stranger(&app, request).await;
     };
+    let scene = Arc::clone(&app.scene);
     match read_json(request).await {
-        Ok(request) => carry_out(&app, Priority::Exclusive, move || Ok(json!(controls.restore(&request)?))).await,
+        Ok(request) => {
+            carry_out(&app, Priority::Exclusive, move || Ok(json!(scene.restore(&controls, &request)?))).await
+        }
         Err(refusal) => refusal,
     }
 }

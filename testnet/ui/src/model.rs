@@ -9,6 +9,7 @@ use tally_primitives::encode;
 use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::merkle::MerkleProof;
+use tally_primitives::params::ChainId;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
@@ -46,6 +47,9 @@ pub struct Snapshot {
     /// When the network last went back to a saved state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_ms: Option<u64>,
+    /// Of a local testnet. What a page remembers of another chain is not true any more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chain: Option<ChainId>,
     /// The newest change of the rules, if the network can adopt one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_rules: Option<NewRules>,

@@ -16,6 +16,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::params::ChainId;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
@@ -123,6 +124,8 @@ pub struct ViewModel {
     /// When the model saw its first block.
     opened_ms: u64,
     restored_ms: Option<u64>,
+    /// Of a local testnet.
+    pub chain: Option<ChainId>,
     speed: f64,
     /// Since when the miners have had this speed, and for how long they had rested before. Half a minute at half speed
     /// is a rest of 15 seconds.
@@ -510,6 +513,7 @@ impl ViewModel {
             condition: self.condition.clone(),
             opened_ms: self.opened_ms,
             restored_ms: self.restored_ms,
+            chain: self.chain.clone(),
             new_rules: self.new_rules.clone(),
             class: self.class.clone(),
             selfish: self.attacks.selfish.clone(),

@@ -232,7 +232,8 @@ export class Page {
         for (const event of events) {
             if (event.type === "state") {
                 this.connected(true);
-                if (this.model.isElsewhere(event)) this.jump(event.time_ms);
+                if (this.model.isOtherChain(event)) this.startAgain(event.time_ms);
+                else if (this.model.isElsewhere(event)) this.jump(event.time_ms);
                 // A network that was started again has forgotten what the scene waits for.
                 else if (this.model.opened && event.opened_ms !== this.model.opened) this.card.forget();
             }
@@ -251,6 +252,15 @@ export class Page {
         this.still();
         this.pulses.clear();
         this.card.forget();
+    }
+
+    /** Nothing that the page has seen or answered is true of a network that has gone back, or was made again. */
+    startAgain(ms) {
+        this.jump(ms);
+        this.model.forgetChain();
+        this.opened.close();
+        this.choose(null);
+        this.controls.clearAnswers();
     }
 
     /** Draws the next picture without animations. */

@@ -11,7 +11,7 @@ use tally_rpc::events::RemovalReason;
 
 use super::ViewModel;
 use super::parties::{Decoded, Owners, Parties};
-use super::tree::Tree;
+use super::tree::{Tree, TreeBlock};
 use crate::model::{PaymentView, PulseKind};
 
 const SHOWN: usize = 20;
@@ -249,6 +249,42 @@ impl ViewModel {
         if self.payments.accepted(node, txid, fee, size, seen_ms) {
             self.payments.follow(&self.tree);
         }
+    }
+
+    /// The payments in the newest blocks of a node's chain that are not listed, the newest first. The model has missed
+    /// them if it is younger than they are. `None` while that chain is still being read.
+    pub fn earlier_payments(&self, node: usize) -> Option<Vec<Txid>> {
+        let view = self.nodes.get(node)?;
+        let tip = view.tip?;
+        if self.tree.first_missing(tip, view.height?).is_some() {
+            return None;
+        }
+
+        let is_listed = |txid: &Txid| self.payments.list.iter().any(|payment| payment.txid == *txid);
+        let confirmed = self.tree.chain(&tip).flat_map(TreeBlock::payments).take(SHOWN);
+        Some(confirmed.filter(|txid| !is_listed(txid)).collect())
+    }
+
+    /// Lists one of the [earlier payments](ViewModel::earlier_payments), if there is room and it concerns a person. It
+    /// is not news, so the pages get it with the whole state.
+    pub fn list_earlier(&mut self, payment: &Decoded, fee: Amount, size: u32) {
+        let txid = payment.txid;
+        let Parties { from, to, more, amount } = self.payments.owners.name(payment);
+        let is_wanted = (from.is_some() || to.is_some()) && self.payments.find(&txid).is_none();
+        if !is_wanted || self.payments.list.len() == SHOWN {
+            return;
+        }
+
+        let blocks = self.tree.blocks_with(&txid);
+        let height = self.tree.height_of(&txid);
+        let seen_ms = blocks.iter().filter_map(|hash| self.tree.get(hash)).map(|block| block.view.seen_ms).min();
+        let seen_ms = seen_ms.unwrap_or_default();
+        let view =
+            PaymentView { txid, seen_ms, fee, size, height, blocks, from, to, more, amount, ..PaymentView::default() };
+
+        self.payments.list.push_front(view);
+        self.payments.asked.insert(txid);
+        self.changes.all = true;
     }
 
     pub fn removed(&mut self, node: usize, txid: &Txid, reason: RemovalReason) {

@@ -44,12 +44,17 @@ pub(super) struct TreeBlock {
     rested_ms: f64,
     /// Empty if only the header is known.
     txids: BTreeSet<Txid>,
+    coinbase: Option<Txid>,
 }
 
 impl TreeBlock {
     /// Whether more than the header is known. Every complete block has at least one transaction, the coinbase.
     pub(super) fn is_complete(&self) -> bool {
         !self.txids.is_empty()
+    }
+
+    pub(super) fn payments(&self) -> impl Iterator<Item = Txid> {
+        self.txids.iter().copied().filter(|txid| Some(*txid) != self.coinbase)
     }
 }
 
@@ -117,7 +122,7 @@ impl Tree {
             private: false,
         };
         let txids = block.txids.iter().copied().collect();
-        self.blocks.insert(block.hash, TreeBlock { view, rested_ms, txids });
+        self.blocks.insert(block.hash, TreeBlock { view, rested_ms, txids, coinbase: block.txids.first().copied() });
         true
     }
 

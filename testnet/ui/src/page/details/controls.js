@@ -78,7 +78,7 @@ export class Controls {
     /** Sends a control and shows its answer in the element `answer`. Returns whether it succeeded. */
     async send(action, body, answer) {
         // Older answers may not be true any more, such as "cut" beside a link that is now healed.
-        for (const other of document.querySelectorAll("output.answer")) if (other !== answer) reply(other, "", "");
+        this.clearAnswers();
         reply(answer, "…", "");
         const result = await this.source.control(action, body);
         // A payment without an answer is no failure: the wallet sends it again by itself.
@@ -88,6 +88,10 @@ export class Controls {
             reply(answer, say(UNPAID[result.code]), "bad");
         else reply(answer, result.ok ? done(result) : refusal(result), result.ok ? "good" : "bad");
         return result.ok;
+    }
+
+    clearAnswers() {
+        for (const answer of document.querySelectorAll("output.answer")) reply(answer, "", "");
     }
 
     /** The form sends the control of its name, unless `body` returns another `action`. */
@@ -152,14 +156,14 @@ export class Controls {
 }
 
 function options(select, names, more = [], chosen = names[0]) {
-    const before = select.value || chosen;
+    const before = select.value;
     const all = [...names, ...more];
     select.replaceChildren(
         ...all.map((name) =>
             html("option", { value: name }, name === "address" ? say("pay.an-address") : person(name)),
         ),
     );
-    if (all.includes(before)) select.value = before;
+    select.value = all.includes(before) ? before : (chosen ?? all[0]);
 }
 
 /** Writes an answer. `kind` is "good", "bad" or "". */

@@ -49,11 +49,7 @@ export class ViewModel {
         this.latest = 0;
         /** The height of the last block that was there when a simulated network began. */
         this.made = -Infinity;
-        this.news = [];
-        /** The ways of blocks and payments through the network, by their ids. */
-        this.ways = new Map();
-        /** Payments that the user made, by their ids. */
-        this.kept = new Set();
+        this.forgetChain();
         /** Whether a scene plays. Then only what the scene is about may speak. */
         this.isScene = false;
         /** When the attack began that was there before. The present scene is not about it. */
@@ -74,6 +70,15 @@ export class ViewModel {
         /** When that attack began. This stays if a killed attack leaves no record. @type {number | null} */
         this.lastAttackStart = null;
         this.reset({});
+    }
+
+    /** Empties what the page remembers beyond a snapshot. */
+    forgetChain() {
+        this.news = [];
+        /** The ways of blocks and payments through the network, by their ids. */
+        this.ways = new Map();
+        /** Payments that the user made, by their ids. */
+        this.kept = new Set();
     }
 
     /** Replaces everything with a snapshot, except the news and the ways. */
@@ -97,8 +102,8 @@ export class ViewModel {
         this.condition = snapshot.condition ?? [];
         /** When the control room was opened. It did not see older blocks arrive. */
         this.opened = snapshot.opened_ms ?? 0;
-        /** When the network last went back to a saved state. @type {number | undefined} */
-        this.restored = snapshot.restored_ms;
+        /** The id of a local testnet's chain. @type {string | undefined} */
+        this.chain = snapshot.chain;
         this.pulses = [];
         this.selfish = snapshot.selfish ?? null;
         this.eclipse = snapshot.eclipse ?? null;
@@ -121,11 +126,18 @@ export class ViewModel {
     }
 
     /**
-     * Whether a snapshot is of another network, of a restored one, or from an earlier moment than what is known.
+     * Whether the local testnet has gone back to a saved state, or was made again.
      * @param {Record<string, any>} snapshot
      */
-    isElsewhere({ network, time_ms: time, restored_ms: restored }) {
-        if (restored !== undefined && restored !== this.restored) return true;
+    isOtherChain({ chain }) {
+        return this.network !== null && chain !== this.chain;
+    }
+
+    /**
+     * Whether a snapshot is of another network, or from an earlier moment than what is known.
+     * @param {Record<string, any>} snapshot
+     */
+    isElsewhere({ network, time_ms: time }) {
         return time < this.latest || (this.network !== null && network.genesis !== this.network.genesis);
     }
 
