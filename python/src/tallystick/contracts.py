@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Sequence
 from contextlib import suppress
@@ -12,19 +13,20 @@ from .amounts import Amount, AnyAmount, exactly, rate, tally
 from .command import BACKGROUND
 from .errors import UNREACHABLE, Late, MaybeSent, Refused, TallyError, expect
 from .interrupts import Shield
+from .restorable import Restorable
 from .wallet import Payment, Receiver, Wallet, receiver
 
 if TYPE_CHECKING:
     from .network import Network
 
 
-class Policy:
+class Policy(Restorable):
     """Says who may spend coins, and when. Pay to it as to a wallet."""
 
     def __init__(self, network: Network, words: str, name: str | None = None) -> None:
         expect(words, str, "a policy is a text", 'net.policy("2 of (alice, bob, carol)")')
-        self._network = network
         self.name = name or words
+        super().__init__(network, f"the policy {self.name!r}")
         named = set(re.findall(r"[a-z][a-z0-9-]*", words))
         self.people = [wallet for wallet in network.wallets if wallet.name in named]
         if not self.people:
@@ -33,6 +35,12 @@ class Policy:
         for wallet in self.people:
             self.address: str = wallet.run("policy", "add", "--yes", "--", self.name, text)["address"]
         self.node = self.people[0].node
+
+    def _exists(self) -> bool:
+        def knows_it(wallet: Wallet) -> bool:
+            return not wallet.is_removed() and any(policy["address"] == self.address for policy in wallet.run(BACKGROUND, "policy", "list"))
+
+        return all(knows_it(wallet) for wallet in self.people)
 
     def _keys(self) -> list[str]:
         """A key of each person: a new one, unless they know this policy already."""
@@ -59,11 +67,13 @@ class Policy:
         return self._balance()
 
     def _balance(self, *options: str) -> Amount:
+        self.check_exists()
         held = self.people[0].run(*options, "policy", "list")
         return next((tally(policy["confirmed"]) for policy in held if policy["name"] == self.name), Amount(0))
 
     def prepare(self, to: Receiver | str, amount: AnyAmount, *, fee_rate: SupportsFloat | None = None) -> Draft:
         """Prepares a payment, which people must sign before it is sent."""
+        self.check_exists()
         found = receiver(to, self.node)
         view = self.people[0].run("partial", "create", *rate(fee_rate), "--from", self.name, "--", found.address, f"{exactly(amount):f}")
         return Draft(self._network, self, found, exactly(amount), view)
@@ -77,6 +87,8 @@ class Policy:
         return draft.send()
 
     def __repr__(self) -> str:
+        if self.is_removed():
+            return self._describe_removed()
         return f"<{self.name}: {self._balance(BACKGROUND)} TALLY>"
 
 
@@ -106,6 +118,9 @@ class Draft:
         def finish(sent: dict[str, Any]) -> Payment:
             return Payment(sent["txid"], self._policy.name, self._to.name, self.amount, tally(self._view["fee"]), self._to.node)
 
+        self._policy.check_exists()
+        if isinstance(self._to, Restorable):
+            self._to.check_exists()
         try:
             return self._policy.people[0].run_payment(["partial", "broadcast", "-"], finish, self._view["partial"])
         except MaybeSent:
@@ -117,16 +132,28 @@ class Draft:
         return f"<draft: {self._policy.name} pays {self._to.name} {self.amount} TALLY, signed by {', '.join(self.signed_by) or 'nobody'}>"
 
 
-class Channel:
+class Channel(Restorable):
     """A payment channel: one person pays another many times, and only two transactions reach the chain."""
 
     def __init__(self, network: Network, payer: Wallet, receiver: Wallet, directory: Path) -> None:
-        self._network = network
+        super().__init__(network, f"the channel from {payer.name} to {receiver.name}")
         self.payer = payer
         self.receiver = receiver
         # What each of the two remembers of the channel.
         self._payers = directory / "payer"
         self._receivers = directory / "receiver"
+        # A later channel may get the same directory.
+        self._coin = self._read_coin()
+
+    def _read_coin(self) -> object:
+        """The coin that the channel locks; `None` before it is opened."""
+        try:
+            return json.loads(self._payers.read_text())["channel"]["coin"]
+        except FileNotFoundError:
+            return None
+
+    def _exists(self) -> bool:
+        return self._read_coin() == self._coin
 
     def open(self, amount: AnyAmount) -> None:
         """Locks the amount for payments to the receiver."""
@@ -141,6 +168,7 @@ class Channel:
                     raise
                 shield.tell(f"{amount} TALLY may be locked. The channel is the last one of the network's `channels`")
                 self._wait_for_answer(refusal)
+            self._coin = self._read_coin()
             shield.tell("the channel was opened before the interrupt. It is the last one of the network's `channels`")
             for txid in self.payer.node.mempool:
                 self._network.spread(txid)
@@ -160,6 +188,7 @@ class Channel:
 
     def pay(self, amount: AnyAmount) -> None:
         """Pays at once and without a fee: nothing goes to the chain. The channel must be in a block. After an error, nothing was paid."""
+        self.check_exists()
         with Shield() as shield:
             if not self._receivers.exists():
                 self.receiver.run("channel", "accept", "--confirmations", 1, "--", self._receivers, "-", text=self._ask_payer()["opening"])
@@ -188,6 +217,7 @@ class Channel:
         return status
 
     def _ask_payer(self, *options: str) -> dict[str, Any]:
+        self.check_exists()
         status: dict[str, Any] = self.payer.run(*options, "channel", "status", "--", self._payers)
         return status
 
@@ -197,6 +227,7 @@ class Channel:
 
     def close(self) -> None:
         """Sends the last payment to the chain. With the next block, the receiver has what was paid."""
+        self.check_exists()
         self.receiver.run("channel", "close", "--", self._receivers)
 
     def take_rest(self) -> Payment:
@@ -207,5 +238,7 @@ class Channel:
         return self.payer.pay_itself("send", "--from", rest, self.payer.address, "max")
 
     def __repr__(self) -> str:
+        if self.is_removed():
+            return self._describe_removed()
         status = self._status(BACKGROUND)
         return f"<{self.payer.name} has paid {self.receiver.name} {tally(status['paid'])} of {tally(status['capacity'])} TALLY: {status['state']}>"

@@ -362,10 +362,18 @@ class Network:
         """Takes the chain, the mempools, the links and the wallets back to a file of `save`, any number of times. The nodes keep their addresses.
 
         People who were added later are deleted. An attached network raises `Refused` instead, because its wallets are not temporary.
+        A wallet, policy or channel that the file lacks raises `TallyError` from then on.
         """
         consent = ["--yes"] if self._is_temporary else []
         self._testnet("restore", *consent, "--", str(Path(file).resolve()))
         self.settle()
+
+    def chain_id(self) -> str | None:
+        """Changes whenever the network goes back or is made again. `None` after `close`."""
+        try:
+            return str(json.loads((self.directory / "chain.json").read_text())["id"])
+        except (OSError, ValueError):
+            return None
 
     def _testnet(self, name: str, *words: str) -> Any:
         """Runs a command of the program `testnet` in the network's directory, and returns its JSON."""

@@ -14,6 +14,7 @@ from .errors import UNREACHABLE, Late, MaybeSent, NodeDown, NotRunning, Refused,
 from .html import with_title
 from .interrupts import Shield
 from .node import Node
+from .restorable import Restorable
 from .rows import make_row
 from .table import Table
 from .text import printable
@@ -50,6 +51,8 @@ def receiver(to: Receiver | str, payers: Node) -> Receiver:
     """The receiver with this address, unless it is one already."""
     if not hasattr(to, "address") and (not isinstance(to, str) or len(to) < SHORTEST):
         raise WrongArgument(f"{to!r} is not a wallet, a policy or an address", "people are written without quotes, such as `net.bob`")
+    if isinstance(to, Restorable):
+        to.check_exists()
     return Stranger(to, to, payers) if isinstance(to, str) else to
 
 
@@ -171,15 +174,18 @@ def _reference_of(order: Order | int) -> str:
     return order.reference if isinstance(order, Order) and order.reference else str(_number_of(order))
 
 
-class Wallet:
+class Wallet(Restorable):
     """The wallet of a person."""
 
     def __init__(self, network: Network, name: str, address: str, node: Node) -> None:
-        self._network = network
+        super().__init__(network, f"the wallet of {name}")
         self.name = name
         self.address = address
         self.node = node
         """The node that this wallet asks first."""
+
+    def _exists(self) -> bool:
+        return any(wallet.name == self.name and wallet.address == self.address for wallet in self._network.wallets)
 
     def run(self, *words: object, text: str = "") -> Any:
         """Runs any command of the program `wallet`, such as `alice.run("policy", "key")`, and returns its JSON. `text` is its standard input."""
@@ -191,6 +197,7 @@ class Wallet:
 
     def _run(self, words: Iterable[object], text: str = "", accepted: tuple[int, ...] = (0,)) -> Any:
         self._network.check_open()
+        self.check_exists()
         try:
             return command.run([*self.command, "--json", *map(str, words)], text, accepted)
         except Refused as refusal:
@@ -379,7 +386,7 @@ class Wallet:
         return self._history()
 
     def _history(self, *options: str) -> Table[Entry]:
-        people = {payment["txid"]: (payment["from"], payment["to"]) for payment in self._network.state()["payments"]}
+        people = {wallet.name for wallet in self._network.wallets}
         return Table(
             Entry(
                 entry["txid"],
@@ -390,13 +397,15 @@ class Wallet:
                 entry["confirmations"],
                 entry.get("ended", {}).get("reason"),
                 entry.get("unsent", False),
-                people.get(entry["txid"], (None, None))[entry["net"] < 0],
+                next((name for name in entry.get("to", [entry.get("from")]) if name in people), None),
             )
             for entry in self.run(*options, "history")
         )
 
     def _repr_html_(self) -> str | None:
         """The balance and the last payments, for notebooks."""
+        if self.is_removed():
+            return None
         try:
             entries = self._history(command.BACKGROUND)[:SHOWN]
             last = Table(
@@ -409,6 +418,8 @@ class Wallet:
 
     def __repr__(self) -> str:
         try:
+            if self.is_removed():
+                return self._describe_removed()
             return f"<{self.name}: {self._balance(command.BACKGROUND)} TALLY>"
         except (NotRunning, Refused):
             return f"<{self.name}: no node answers>"
