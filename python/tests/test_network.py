@@ -284,3 +284,25 @@ def test_a_seed_gives_the_hashes_of_the_command_line(tmp_path: Path) -> None:
             net.restore(tmp_path / "start.tar.gz")
             assert [wallet.name for wallet in net.wallets] == ["alice", "bob", "miner"]
             assert net.bob.balance == 1000
+
+
+def test_what_a_restore_removes_raises(tmp_path: Path) -> None:
+    with Network(nodes=1) as net:
+        alice = net.alice
+        alice.pay(net.bob, 1)
+        net.mine()
+        net.save(tmp_path / "start.tar.gz")
+        carol = net.person("carol")
+        shared = net.policy("alice and bob")
+        channel = net.channel(alice, net.bob, 2)
+        net.mine()
+        net.restore(tmp_path / "start.tar.gz")
+
+        assert [alice.history[0].who, net.bob.history[0].who] == ["bob", "alice"]
+        # Another one with the same name or directory does not count.
+        net.person("carol")
+        net.channel(alice, net.bob, 3)
+        for use in (lambda: alice.pay(carol, 1), lambda: carol.balance, lambda: alice.pay(shared, 1), lambda: shared.balance, lambda: channel.left):
+            with pytest.raises(TallyError, match="has gone back"):
+                use()
+        assert all("removed by `restore`" in repr(thing) for thing in (carol, shared, channel))

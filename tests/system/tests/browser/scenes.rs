@@ -315,3 +315,54 @@ fn a_scene_restores_the_speed() {
     room.click("#close-scene");
     room.sees("the speed before the scene", || state(&room)["speed"] == 0.25);
 }
+
+#[test]
+fn a_restore_ends_the_scene_and_the_old_story() {
+    let room = RoomPage::open(&ON_DEMAND);
+    let file = room.dir().join("lesson.tar.gz");
+    let run = |words: &[&str]| {
+        let (code, _, stderr) = outcome(testnet(words).arg("--dir").arg(room.dir()));
+        assert_eq!(code, 0, "{words:?}: {stderr}");
+    };
+    let cut_links = || {
+        let links = state(&room)["links"].take();
+        links.as_array().expect("links").iter().filter(|link| link["state"] == "cut").count()
+    };
+
+    for words in [&["pay", "7"][..], &["mine"], &["partition", "node-1"], &["speed", "0"]] {
+        run(words);
+    }
+    run(&["save", file.to_str().expect("UTF-8")]);
+    let saved_cuts = cut_links();
+
+    // A reorg and a person that the file lacks, and a scene that would undo its pause.
+    for words in [&["mine", "node-1"][..], &["mine", "node-2", "2"], &["heal"], &["speed", "1"], &["person", "carol"]] {
+        run(words);
+    }
+    room.sees("Carol", || room.browser.count("#pay-to [value='carol']") == 1);
+    room.browser.eval("document.getElementById('pay-to').value = 'carol'");
+    room.browser.eval("document.getElementById('pay-answer').textContent = 'Alice paid'");
+    play(&room, "split");
+    room.sees("the scene's button", || room.browser.count("#go:not([hidden])") == 1);
+
+    run(&["restore", "--yes", file.to_str().expect("UTF-8")]);
+    room.sees("the end of the scene", || room.browser.count("body[data-scene]") == 0);
+    room.sees("the names of the saved payment", || {
+        let payments = &state(&room)["payments"];
+        payments.as_array().is_some_and(|all| all.len() == 1)
+            && payments[0]["from"] == "alice"
+            && payments[0]["to"] == "bob"
+    });
+
+    let page = "['pay-to', 'pay-answer'].map((id) => document.getElementById(id).value)";
+    room.sees("a form as after a start", || room.browser.eval(page) == json!(["bob", ""]));
+    room.show("details");
+    assert!(!room.browser.texts("#news").concat().contains("eorg"));
+
+    // The server has undone what it will undo when it answers this.
+    let leave =
+        format!("fetch('/api/scene/1', {{ method: 'DELETE', headers: {{ 'X-Tally-Token': '{}' }} }})", room.token);
+    room.browser.eval(&format!("{leave}.then((answer) => answer.status)"));
+    assert_eq!(cut_links(), saved_cuts);
+    assert_eq!(state(&room)["speed"], 0.0);
+}

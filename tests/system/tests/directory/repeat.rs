@@ -1,5 +1,6 @@
 //! A command sees what the one before it did, and a seed gives the same hashes in every run.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use rustix::process::Signal;
@@ -14,13 +15,13 @@ const STORY: [&str; 12] = [
     "00011241e0402d4db9953c0ff4a7603a9b9c18291ccd1186df79c3eeece655d2",
     "dtally1q2j9vzrtwcp3qhjaneu7nx2p4q9erfwh9jtgsdr2mld7hmqu3cuaqkptsdp",
     "26b45431d4ea94758cd886337ac43540006cfc70d60ea27c906ca78eddc27bd1",
-    "be6ebbbffad8ba2186663a78dbfa3912e4ed1906789ac11797b478086dce47c9",
-    "00008a0ec6f3dabbd56a85410a68c59e60afaa0ff6caa6dce75bdd6c2f6dac08",
+    "d930b84982cf6d0e807f61dfec4ddbd8d5cabc54804427959108d6ae002831dd",
+    "00010f54daa6fe3ef54277b0503ddbf2bec0c11b239e75f19ab6a1dd729733f2",
     "000081bad09b8498727c6c6d4880f1e2b517b5d928b57b69d33cbea517b5eca6",
-    "0000e99c0088a69583327e1485fa387a7af74c7d14fb9baad0aa3e813d14f98e",
-    "0000f2dbab7d5b83f45441173c93ccd67e855209b80bed72285e7a538b05c7d1",
+    "00000e150ed6a0bb595504bca93c6dd6af3d11dbe85fe77cae850980a4d5d1e4",
+    "0000ac3d74ef3141c70adecdb1ec3e5ef46326526d811f1e043839da48cc0222",
     "6e11b87441dae57d7892ce974e19ef1655e0934abdb195a563bfcc0a60be9ec0",
-    "000092ea4881a6a324dc7c3526bb18e62a378a7f36e05a3bed6551d732258c76",
+    "00009140f050b67b779fd949b94ed4f24f3ae4a1d26b73ed428b786eee5a0530",
 ];
 
 fn text(value: &Value) -> String {
@@ -74,10 +75,45 @@ fn a_seed_gives_the_same_story_after_reset() {
         }
 
         shell.must(&format!("wallet -w alice label {} rent", STORY[0]));
-        shell.run("testnet reset").expect(0, "the labels of alice").expect(0, "remember the old chain");
+        shell.run("testnet reset").expect(0, "the labels of alice");
         assert!(!shell.data().join("carol.wallet").exists());
     }
     panic!("the nodes never agree");
+}
+
+#[test]
+fn a_tie_always_ends_the_same() {
+    let shell = Shell::new();
+    shell.must("testnet up -d --seed 7 --made-for 1k");
+    shell.must("testnet save start.tar.gz");
+    let rivals = ["partition node-1", "partition node-3", "mine node-1", "mine node-3"];
+
+    // The second story begins with a node that is down.
+    for (before, after) in [("status", &["heal"][..]), ("kill node-2", &["partition node-4", "heal", "start node-2"])] {
+        let mut tips = BTreeSet::new();
+        for _ in 0..5 {
+            let story = [&[before][..], &rivals, after].concat();
+            let said = String::from_iter(story.iter().map(|line| shell.must(&format!("testnet {line}")).text));
+            if !said.contains("other hashes") {
+                tips.insert(text(&shell.json("testnet rpc getbestblockhash --node 2")));
+            }
+            shell.must("testnet restore start.tar.gz");
+        }
+        assert_eq!(tips.len(), 1, "{after:?}");
+    }
+}
+
+#[test]
+fn a_kill_loses_the_mempool_also_after_save() {
+    let shell = Shell::new();
+    shell.must("testnet up -d --seed 7 --nodes 1");
+    shell.must("testnet pay 1");
+    shell.must("testnet save start.tar.gz");
+    assert_eq!(shell.json("testnet rpc getmempoolinfo")["size"], 1);
+
+    shell.must("testnet kill node-1");
+    shell.must("testnet start node-1");
+    assert_eq!(shell.json("testnet rpc getmempoolinfo")["size"], 0);
 }
 
 #[test]

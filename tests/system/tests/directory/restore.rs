@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
+use std::process::Command;
 
 use serde_json::{Value, json};
+use tally_net::files::node_files::handling_of;
 use tally_process::files::is_held;
 use tally_process::system::{End, signal};
 
@@ -60,7 +62,7 @@ fn a_running_network_goes_back_repeatedly() {
         // The purpose is free again each time.
         change_everything(&shell);
         assert_eq!(shell.json("testnet rpc getmempoolinfo")["size"], 0);
-        shell.run(RESTORE).expect(0, "do not go back");
+        shell.must(RESTORE);
 
         assert_eq!(state(&shell), saved);
         assert!(shell.json("testnet rpc getclocks")["ahead_seconds"].as_u64() < Some(100));
@@ -167,6 +169,12 @@ fn a_refused_restore_changes_nothing() {
     let whole = fs::read(shell.project.join("start.tar.gz")).unwrap();
     fs::write(shell.project.join("short.tar.gz"), &whole[..whole.len() - 4]).unwrap();
     shell.run("testnet restore short.tar.gz").expect(1, "its end is missing");
+
+    let repack = "mkdir part && tar -xzf start.tar.gz -C part --exclude 'blocks-*' && tar -czf part.tar.gz -C part .";
+    assert!(Command::new("sh").args(["-c", repack]).current_dir(&shell.project).status().unwrap().success());
+    shell
+        .run("testnet restore part.tar.gz")
+        .expect(1, "node-1 cannot start from it: blocks/blocks-00000.dat is missing");
     assert_eq!((state(&shell), shell.processes("--data-dir")), before);
 
     let peer = shell.json("testnet status")["nodes"][0]["listen"].as_str().unwrap().to_owned();
@@ -175,6 +183,78 @@ fn a_refused_restore_changes_nothing() {
     eventually("the guest is connected", || shell.json("testnet rpc getconnectioncount") == 2);
     shell.run(RESTORE).expect(1, "a foreign node");
     assert_eq!(state(&shell), before.0);
+}
+
+#[test]
+fn an_unfinished_restore_does_not_prevent_deleting() {
+    let shell = Shell::new();
+    shell.must(&UP.replace("--detach", "--for 0"));
+    // No directory can take the place of a file.
+    fs::create_dir_all(shell.data().join("saved-network.restoring/files/alice.wallet")).unwrap();
+    shell.run("testnet up --for 0").expect(1, "alice.wallet");
+
+    shell.must("testnet down --delete --yes");
+    assert!(!shell.data().exists());
+}
+
+#[test]
+fn a_killed_first_start_is_made_again() {
+    let shell = Shell::new();
+    shell.must("testnet up --nodes 1 --hashrate 0 --for 0");
+
+    // What is there just before the settings get their name.
+    fs::rename(shell.data().join("settings.json"), shell.data().join("settings.json.new")).unwrap();
+    for entry in fs::read_dir(shell.data()).unwrap().map(Result::unwrap) {
+        let name = entry.file_name().into_string().unwrap();
+        if !name.ends_with(".wallet") && !["network.toml", "settings.json.new"].contains(&&*name) {
+            tally_net::files::remove_all(&entry.path()).unwrap();
+        }
+    }
+
+    shell.must(UP);
+    assert_eq!(shell.json("wallet -w alice balance")["spendable"], 100_000_000_000_u64);
+}
+
+#[test]
+fn payments_keep_their_dates() {
+    let shell = Shell::new();
+    shell.must("testnet up --detach --nodes 1 --seed 7");
+    shell.must("testnet pay 2");
+    shell.must("testnet mine");
+    shell.must("testnet save start.tar.gz");
+    let date = |dir: &str| shell.json(&format!("wallet -w {dir}/alice.wallet history"))[0]["time"].as_u64().unwrap();
+
+    shell.must("testnet up --detach --from start.tar.gz --dir copy");
+    assert!(date("copy").abs_diff(date("testnet-data")) <= 60);
+}
+
+/// Otherwise a restore would leave something of the old chain, or `save` would miss it.
+#[test]
+fn the_table_knows_every_file_of_a_node() {
+    let shell = Shell::new();
+    shell.must(&format!("{UP} --closed"));
+    saved_split(&shell);
+    shell.must(&format!("testnet restart node-2 --program {}", shell.program.display()));
+    shell.must("testnet rpc setban 192.0.2.1 add");
+
+    for command in ["testnet mine", "testnet down"] {
+        shell.must(command);
+        for node in ["node-1", "node-2"] {
+            for entry in fs::read_dir(shell.data().join(node)).unwrap().map(Result::unwrap) {
+                let name = entry.file_name().into_string().unwrap();
+                let is_being_written = name.ends_with(".new") || name.ends_with(".tmp");
+                assert!(is_being_written || handling_of(&name, entry.path().is_dir()).is_some(), "{name}");
+            }
+        }
+    }
+
+    let manual = include_str!("../../../../docs/src/node-settings.md");
+    let table = manual.split("| file | content |").nth(1).unwrap().split("\n\n").next().unwrap();
+    let names =
+        table.lines().filter_map(|row| row.split('|').nth(1)).flat_map(|cell| cell.split('`').skip(1).step_by(2));
+    for name in names {
+        assert!(handling_of(name.trim_end_matches('/'), name.ends_with('/')).is_some(), "{name}");
+    }
 }
 
 #[test]

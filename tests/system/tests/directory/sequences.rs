@@ -13,13 +13,13 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use std::{env, fs, panic, thread};
+use std::{fs, panic, thread};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
 use tally_primitives::random::Random;
 
-use super::shell::{Shell, UP, eventually};
+use super::shell::{Shell, UP, eventually, seeds};
 
 const USUAL_SEEDS: Range<u64> = 0..4;
 const STEPS: usize = 12;
@@ -33,12 +33,8 @@ const NODE: &str = "--data-dir";
 
 #[test]
 fn a_network_survives_random_sequences() {
-    let seeds = env::var("TALLY_SEEDS").map_or(USUAL_SEEDS, |text| {
-        let (start, end) = text.split_once("..").expect("a range, such as 0..100");
-        start.parse().unwrap()..end.parse().unwrap()
-    });
-
-    let failed: Vec<u64> = seeds.filter(|seed| panic::catch_unwind(|| World::new(*seed).play()).is_err()).collect();
+    let failed: Vec<u64> =
+        seeds(USUAL_SEEDS).filter(|seed| panic::catch_unwind(|| World::new(*seed).play()).is_err()).collect();
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");
 }
 

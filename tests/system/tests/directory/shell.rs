@@ -1,6 +1,7 @@
 //! A user's machine: a home directory, a project, and the processes that commands have left.
 
 use std::io::{Read, Seek};
+use std::ops::Range;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -180,6 +181,14 @@ impl Finished {
         let (_, rest) = command.unwrap_or_else(|| panic!("no advice: {}", self.text));
         rest.split('`').next().unwrap()
     }
+}
+
+/// The seeds of a random test: those of `TALLY_SEEDS`, or the usual ones.
+pub fn seeds(usual: Range<u64>) -> Range<u64> {
+    std::env::var("TALLY_SEEDS").map_or(usual, |text| {
+        let (start, end) = text.split_once("..").expect("a range, such as 0..100");
+        start.parse().unwrap()..end.parse().unwrap()
+    })
 }
 
 #[track_caller]

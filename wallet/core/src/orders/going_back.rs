@@ -177,3 +177,6 @@ impl Book {
             && !is_purpose_taken()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -93,6 +93,19 @@ fn a_payment_with_change_pays_the_rate_exactly() {
 }
 
 #[test]
+fn the_order_of_coins_changes_no_payment() {
+    let account = account();
+    let mut coins = Vec::from_iter((0..10).map(|index| coin(&account, index, 1_000_000)));
+    let spent = |coins: &[OwnedCoin]| plan(&request(notches(2_500_000)), coins).unwrap().spent;
+    let first = spent(&coins);
+
+    for _ in 1..coins.len() {
+        coins.rotate_left(1);
+        assert_eq!(spent(&coins), first);
+    }
+}
+
+#[test]
 fn inputs_and_outputs_are_sorted() {
     let account = account();
     let coins: Vec<OwnedCoin> = (0..5).map(|index| coin(&account, index, 100_000)).collect();

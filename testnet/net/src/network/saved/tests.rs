@@ -125,6 +125,30 @@ fn an_archive_cannot_write_elsewhere() {
 }
 
 #[test]
+fn a_gzip_file_may_have_several_members() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("pieces.tar.gz");
+    let entries = [("alice.wallet", EntryType::Regular, "x"), (HEAD, EntryType::Regular, &*head(FORMAT))];
+
+    let mut members = Vec::new();
+    for piece in pack(Vec::new(), &entries).chunks(700) {
+        let mut member = GzEncoder::new(&mut members, Compression::fast());
+        member.write_all(piece).expect("written");
+        member.finish().expect("finished");
+    }
+    fs::write(&file, members).expect("written");
+
+    refuse_to_replace(&file).expect("a saved network");
+}
+
+#[test]
+fn no_contract_takes_the_name_of_a_directory() {
+    for name in ["node-3", "channels", "attacker", "saved-network.restoring", "chain.json"] {
+        assert!(!may_be_contract(name), "{name}");
+    }
+}
+
+#[test]
 fn another_format_names_its_version() {
     let dir = tempfile::tempdir().expect("a directory");
     let (file, net) = (dir.path().join("new.tar.gz"), dir.path().join("net"));

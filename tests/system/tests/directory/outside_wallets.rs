@@ -1,0 +1,141 @@
+//! A wallet outside the network's directory follows its local testnet when that goes back.
+
+use serde_json::{Value, json};
+
+use super::shell::{Shell, UP};
+
+const OWN: &str = "wallet -w ./own";
+const PAY_RENT: &str = "wallet -w ./own send bob 10 --purpose rent --yes";
+const RESTORE: &str = "testnet restore start.tar.gz";
+
+/// A network in which the wallet has 100 TALLY, saved as `start.tar.gz`.
+fn with_own_wallet(up: &str) -> Shell {
+    let shell = Shell::new();
+    shell.must(up);
+    shell.must(&format!("{OWN} create --network local --no-passphrase"));
+    fund(&shell);
+    shell.must("testnet mine");
+    shell.must("testnet save start.tar.gz");
+    shell
+}
+
+fn fund(shell: &Shell) {
+    let address = shell.must(&format!("{OWN} address")).stdout;
+    shell.must(&format!("testnet pay 100 --to {}", address.trim()));
+}
+
+fn mempool(shell: &Shell) -> Value {
+    shell.json("testnet rpc getrawmempool")
+}
+
+/// In whole TALLY, after a block.
+fn bob_has_got(shell: &Shell) -> u64 {
+    shell.must("testnet mine");
+    shell.json("wallet -w bob balance")["spendable"].as_u64().unwrap() / 100_000_000 - 1_000
+}
+
+#[test]
+fn undone_payments_are_named_once_and_stay_undone() {
+    let shell = with_own_wallet(UP);
+    shell.must(PAY_RENT);
+    shell.must("testnet mine --blocks 5");
+    shell.must(&format!("{OWN} send bob 3 --yes"));
+    shell.must(RESTORE);
+
+    assert!(!shell.must(&format!("{PAY_RENT} --dry-run")).text.contains("gone back"));
+    shell.run(&format!("{OWN} balance")).expect(0, "has undone the orders 1-");
+    assert!(!shell.must(&format!("{OWN} balance")).text.contains("gone back"));
+    shell.run(&format!("{OWN} retry 2")).expect(1, "order 2 was undone");
+    assert_eq!(mempool(&shell), json!([]));
+
+    shell.must(PAY_RENT);
+    assert_eq!(bob_has_got(&shell), 10);
+}
+
+#[test]
+fn a_later_file_brings_a_purpose_back() {
+    // After 100 blocks, the order is only a receipt.
+    for blocks in [1, 101] {
+        let shell = with_own_wallet(UP);
+        let txid = shell.json(PAY_RENT)["txid"].clone();
+        shell.must(&format!("testnet mine --blocks {blocks}"));
+        shell.must(&format!("{OWN} balance"));
+        shell.must("testnet save later.tar.gz");
+
+        shell.must(RESTORE);
+        assert_eq!(shell.json(&format!("{OWN} orders")), json!([]));
+
+        shell.must("testnet restore later.tar.gz");
+        assert_eq!(shell.json(PAY_RENT)["txid"], txid);
+        assert_eq!(bob_has_got(&shell), 10);
+    }
+}
+
+#[test]
+fn the_ancestors_of_undone_payments_are_not_sent() {
+    let shell = Shell::new();
+    shell.must("testnet up --detach --nodes 1 --seed 8");
+    shell.must(&format!("{OWN} create --network local --no-passphrase"));
+    fund(&shell);
+    shell.must("testnet mine");
+    shell.must(PAY_RENT);
+
+    shell.must("testnet reset");
+    shell.must("testnet up --detach");
+    shell.run(&format!("{OWN} balance")).expect(0, "has undone order 1-");
+    assert_eq!(mempool(&shell), json!([]));
+}
+
+#[test]
+fn a_payment_across_a_split_is_not_forgotten() {
+    let shell = with_own_wallet(UP);
+    shell.must("testnet partition node-1");
+    let far = shell.json("testnet status")["nodes"][1]["rpc"].as_str().unwrap().to_owned();
+    let txid = shell.json(&format!("{PAY_RENT} --rpc {far} --cookie testnet-data/node-2/.cookie"))["txid"].clone();
+    shell.must("testnet save split.tar.gz");
+
+    shell.must("testnet restore split.tar.gz");
+    assert_eq!(shell.json(PAY_RENT)["txid"], txid);
+}
+
+#[test]
+fn without_every_node_an_order_goes_on_hold() {
+    let shell = with_own_wallet(UP);
+    shell.must(PAY_RENT);
+    shell.must(RESTORE);
+    shell.must("testnet kill node-2");
+
+    shell.run(&format!("{OWN} balance")).expect(0, "is not sent again, because the local testnet has gone back");
+    assert_eq!(shell.json(&format!("{OWN} orders"))[0]["status"], "paused");
+    assert_eq!(mempool(&shell), json!([]));
+
+    shell.must(&format!("{OWN} retry 1 --yes"));
+    assert_eq!(bob_has_got(&shell), 10);
+}
+
+#[test]
+fn a_light_wallet_follows_and_sends_nothing() {
+    let shell = with_own_wallet(UP);
+    let light = format!("{OWN} --light {}", shell.json("testnet status")["nodes"][0]["listen"].as_str().unwrap());
+    shell.must(&format!("{light} send bob 10 --yes"));
+    shell.must("testnet mine --blocks 20");
+    shell.must(&format!("{light} balance"));
+
+    shell.must(RESTORE);
+    shell.run(&format!("{light} balance")).expect(0, "the local testnet has gone back");
+    assert_eq!(shell.json(&format!("{light} orders"))[0]["status"], "paused");
+    assert_eq!(bob_has_got(&shell), 0);
+}
+
+#[test]
+fn a_wallet_that_was_put_back_forgets_nothing() {
+    let shell = Shell::new();
+    shell.must("testnet up --detach --nodes 1 --seed 9");
+    let txid = shell.json("testnet pay 1")["txid"].clone();
+    shell.must("testnet kill node-1");
+    shell.must("testnet save start.tar.gz");
+
+    shell.must(RESTORE);
+    shell.run("wallet -w alice balance").expect(0, "again");
+    assert_eq!(mempool(&shell), json!([txid]));
+}
