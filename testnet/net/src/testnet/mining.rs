@@ -10,6 +10,7 @@ use tally_rpc::error::RpcError;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::refusal::Refusal;
+use tally_testnet_core::topology::node_name;
 
 use super::Testnet;
 use super::relay::Neighbours;
@@ -72,7 +73,7 @@ impl Testnet {
         let client = self.client(&node)?;
         let mut neighbours = self.continued(index, wanted).unwrap_or_else(|| self.catch_up(index));
 
-        let mined = self.mine_in_batches(name, &client, wanted.min(most));
+        let mined = self.mine_after_tie(index, &client, wanted.min(most), &mut neighbours);
         let ahead = self.supervisor().clock_ahead_seconds();
         save_date(&self.layout, ahead)?;
 
@@ -107,9 +108,28 @@ impl Testnet {
     /// Waits until a node has the blocks and payments of its neighbours.
     fn catch_up(&self, node: usize) -> Neighbours {
         let mut neighbours = Neighbours::of(self, node);
-        neighbours.wait_for_equal_work(self);
-        neighbours.wait_for_payments(self, &[node]);
+        neighbours.wait_for_own_node(self);
         neighbours
+    }
+
+    /// The first block decides a tie, and the payments of the other branch return to the mempools. On a seeded network
+    /// the second block waits for them. Otherwise chance would decide which block has them.
+    fn mine_after_tie(
+        &self,
+        node: usize,
+        client: &Client,
+        blocks: u32,
+        neighbours: &mut Neighbours,
+    ) -> Result<Vec<BlockHash>, ClientError> {
+        let name = node_name(node);
+        if self.seed.is_none() || !neighbours.is_tied || blocks == 1 {
+            return self.mine_in_batches(&name, client, blocks);
+        }
+
+        let mut hashes = self.mine_in_batches(&name, client, 1)?;
+        neighbours.wait_for_own_node(self);
+        hashes.extend(self.mine_in_batches(&name, client, blocks - 1)?);
+        Ok(hashes)
     }
 
     fn mine_in_batches(&self, name: &str, client: &Client, blocks: u32) -> Result<Vec<BlockHash>, ClientError> {

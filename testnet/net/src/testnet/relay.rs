@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use serde_json::json;
 use tally_primitives::hash::Txid;
 use tally_primitives::pow::Work;
 use tally_process::threads;
@@ -121,7 +122,7 @@ pub(super) struct Neighbours {
     /// By the node's index. Empty if the node is alone.
     clients: BTreeMap<usize, Client>,
     /// Whether they have different tips with equal work.
-    is_tied: bool,
+    pub is_tied: bool,
     /// Why a wait has failed.
     pub problems: Vec<String>,
 }
@@ -140,6 +141,12 @@ impl Neighbours {
             }
         }
         Neighbours { own, links, clients, is_tied: false, problems: Vec::new() }
+    }
+
+    /// Waits until the own node has the blocks and payments of the others.
+    pub fn wait_for_own_node(&mut self, net: &Testnet) {
+        self.wait_for_equal_work(net);
+        self.wait_for_payments(net, &[self.own]);
     }
 
     pub fn wait_for_equal_work(&mut self, net: &Testnet) {
@@ -176,15 +183,15 @@ impl Neighbours {
         let mut awaited: Option<BTreeSet<Txid>> = None;
         let outcome = net.wait_while_lagging(PATIENCE, || {
             let pools = self.ask(|client| client.call::<BTreeSet<Txid>>("getrawmempool", Vec::new()));
-            let awaited = awaited.get_or_insert_with(|| {
-                let all = BTreeSet::from_iter(pools.values().flatten().copied());
-                all.into_iter().filter(|txid| !self.is_confirmed_in_tie(txid, receivers)).collect()
-            });
+            let awaited = awaited.get_or_insert_with(|| pools.values().flatten().copied().collect());
             // The others are confirmed or replaced.
             awaited.retain(|txid| pools.values().any(|pool| pool.contains(txid)));
 
-            let mut waiting = pools.iter().filter(|(index, _)| receivers.contains(index));
-            let (node, txid) = waiting.find_map(|(index, pool)| Some((*index, awaited.difference(pool).next()?)))?;
+            let mut waiting = pools.iter().filter(|(index, _)| self.is_tied || receivers.contains(index));
+            let (node, txid) = waiting.find_map(|(index, pool)| {
+                let is_coming = |txid: &&Txid| !self.is_tied || self.is_next_hop(*index, txid, &pools);
+                Some((*index, awaited.difference(pool).find(is_coming)?))
+            })?;
 
             // The way to a receiver may lead through several nodes.
             let amount = pools.values().map(|pool| awaited.difference(pool).count() as u64).sum();
@@ -196,10 +203,19 @@ impl Neighbours {
         self.problems.extend(outcome.err());
     }
 
-    /// In a tie, one branch may confirm what the mempools of the other branch still have.
-    fn is_confirmed_in_tie(&self, txid: &Txid, nodes: &[usize]) -> bool {
-        let mut clients = nodes.iter().filter_map(|index| self.clients.get(index));
-        self.is_tied && clients.any(|client| client.transaction(txid).is_ok_and(|info| info.place.is_some()))
+    /// Whether a node will get a transaction from one of its peers. In a tie, a transaction may be confirmed on one
+    /// branch, or spend a coin that the other lacks. Then it stops at the nodes of that branch.
+    fn is_next_hop(&self, node: usize, txid: &Txid, pools: &BTreeMap<usize, BTreeSet<Txid>>) -> bool {
+        let is_peer = |other: usize| self.links.contains(&Link { from: node.max(other), to: node.min(other) });
+        let sender = pools.iter().find(|(other, pool)| is_peer(**other) && pool.contains(txid));
+        let Some((sender, _)) = sender else { return false };
+
+        let receiver = &self.clients[&node];
+        let hex = self.clients[sender].call::<String>("getrawtransaction", vec![json!(txid), json!(0)]);
+        let verdicts = hex.and_then(|hex| receiver.test_mempool_accept(&[hex])).unwrap_or_default();
+
+        // It may have arrived in the meantime, and has further to go.
+        verdicts.iter().any(|verdict| verdict.allowed) || receiver.mempool_entry(txid).is_ok()
     }
 
     /// Asks all at the same time, and leaves out those that do not answer.
