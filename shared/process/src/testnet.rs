@@ -244,6 +244,11 @@ impl LocalTestnet {
         if nodes.is_empty() { Err(FindError::NodesDown) } else { Ok(nodes) }
     }
 
+    /// Which chain it holds now.
+    pub fn chain(&self) -> Option<Chain> {
+        Chain::in_directory(&self.dir)
+    }
+
     /// How many nodes it has, running or not.
     pub fn node_count(&self) -> Option<usize> {
         #[derive(Deserialize)]

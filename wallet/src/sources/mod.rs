@@ -20,7 +20,6 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{Amount, Height};
-use tally_process::testnet::LocalTestnet;
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
@@ -32,6 +31,7 @@ use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
+pub use tally_process::testnet::LocalTestnet;
 pub use tally_wallet_core::plan::Parents;
 pub use testnet_search::search_testnet;
 

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
-use tally_process::testnet::{LocalNode, LocalTestnet};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::cookie_scope::CookieScope;
 
-use super::{Endpoint, Nodes, Result, RpcNodes, known};
+use super::{Endpoint, LocalTestnet, Nodes, Result, RpcNodes, known};
 use crate::events::EventSink;
 
 pub struct TestnetSearch {
@@ -28,8 +27,9 @@ pub fn search_testnet(
     let running = testnet.nodes().unwrap_or_default();
     let mut search = TestnetSearch { found: BTreeSet::new(), is_complete: Some(running.len()) == testnet.node_count() };
 
-    for LocalNode { rpc, cookie, .. } in running {
-        let endpoint = Endpoint { url: rpc, auth: Auth::CookieFile(cookie), cookie_scope: CookieScope::Anywhere };
+    for local in running {
+        let endpoint =
+            Endpoint { url: local.rpc, auth: Auth::CookieFile(local.cookie), cookie_scope: CookieScope::Anywhere };
         let mut node = Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], params, events.clone(), |_| ())));
         search.is_complete &= search_node(&mut node, &wanted, &mut search.found).unwrap_or(false);
     }

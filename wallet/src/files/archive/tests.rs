@@ -29,6 +29,7 @@ fn receipt(number: usize) -> Receipt {
         txid: Txid::ZERO,
         fee: Amount::ZERO,
         size: number,
+        other_txids: Vec::new(),
         time: None,
         pays_otherwise: false,
     }

@@ -2,6 +2,7 @@
 //!
 //! | file | what |
 //! |---|---|
+//! | `local_testnet` | notices that the wallet's local testnet has gone back, and what it has undone |
 //! | `observe` | makes the value: asks where the transactions of the orders are |
 //! | `substitutes` | the last step of that: has the owner paid a stuck or unsent order in another way? |
 //! | `ancestors` | fetches the ancestors of a new transaction |
@@ -11,6 +12,7 @@
 
 mod ancestors;
 mod broadcast;
+mod local_testnet;
 mod locked;
 mod merges;
 mod observe;

@@ -2,13 +2,11 @@
 //! chain, so they belong to the [`SyncedState`](super::SyncedState).
 
 mod addresses;
-mod local_testnet;
 mod policies;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
-use tally_process::testnet::LocalTestnet;
 
 use super::chain_data::{ChainData, ExcerptQuery};
 use super::{Result, WithheldCoins};
@@ -20,7 +18,7 @@ use crate::files::wallet_file::{FileError, WalletFile};
 use crate::keys::{Account, CoinType, Keychain};
 use crate::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot};
 use crate::orders::Receipt;
-use crate::sources::Nodes;
+use crate::sources::{LocalTestnet, Nodes};
 
 pub use policies::{OwnKey, POLICY_GAP, change_policy, channel_name, contract_command, swap_name};
 

@@ -6,17 +6,15 @@ use std::mem;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::params::ChainId;
-use tally_process::testnet::{Chain, LocalTestnet};
 
-use super::Wallet;
 use crate::files::cache::Cache;
 use crate::files::replace::is_same_file;
 use crate::ledger::Snapshot;
 use crate::orders::{Book, OrderRef, Survivors};
-use crate::payments::Result;
 use crate::payments::chain_data::{ChainData, TestnetChain};
 use crate::payments::lookup::ForeignHistory;
-use crate::sources::{Nodes, light, search_testnet};
+use crate::payments::{Result, Wallet};
+use crate::sources::{LocalTestnet, Nodes, light, search_testnet};
 
 impl Wallet {
     /// Call this before a scan. If the testnet has another chain than the wallet remembers, it drops the cache, the
@@ -45,10 +43,11 @@ impl Wallet {
     }
 
     fn chain_of_testnet(&self) -> Option<TestnetChain> {
-        let dir = self.testnet.as_ref()?.dir();
-        let Chain { id, restored_wallets } = Chain::in_directory(dir)?;
-        let has_restored_wallet = restored_wallets.iter().any(|name| is_same_file(&dir.join(name), &self.file.path));
-        Some(TestnetChain { id, has_restored_wallet })
+        let testnet = self.testnet.as_ref()?;
+        let chain = testnet.chain()?;
+
+        let is_this_wallet = |name: &String| is_same_file(&testnet.dir().join(name), &self.file.path);
+        Some(TestnetChain { has_restored_wallet: chain.restored_wallets.iter().any(is_this_wallet), id: chain.id })
     }
 
     fn chain_id(&self) -> Option<&ChainId> {
@@ -56,7 +55,7 @@ impl Wallet {
     }
 
     /// Call this after a scan. It brings a book to the chain of that scan, and returns the orders that it forgets.
-    pub(in crate::payments) fn follow_testnet_with(
+    pub(super) fn follow_testnet_with(
         &self,
         book: &mut Book,
         nodes: &mut Nodes,
