@@ -11,6 +11,9 @@ use tally_testnet_core::languages::FILES;
 /// Names of files look like keys.
 const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"];
 
+/// The texts themselves, tests, and a list of file names such as `node.key`.
+const WITHOUT_KEYS: [&str; 4] = ["en.js", "de.js", "tests.rs", "node_files.rs"];
+
 /// The scripts of all pages, and the programs that print texts: their files below `testnet`, without tests.
 fn sources() -> Vec<(String, String)> {
     let testnet = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
@@ -26,7 +29,7 @@ fn sources() -> Vec<(String, String)> {
             let is_source = !name.starts_with('.') && [".js", ".rs"].iter().any(|extension| name.ends_with(extension));
             if path != data && path.is_dir() && !["tests", "target", "student"].contains(&&*name) {
                 folders.push(path);
-            } else if is_source && !["en.js", "de.js", "tests.rs"].contains(&&*name) {
+            } else if is_source && !WITHOUT_KEYS.contains(&&*name) {
                 found.push((name, fs::read_to_string(path).expect("text")));
             }
         }

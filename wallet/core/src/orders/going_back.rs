@@ -139,6 +139,8 @@ impl Book {
 
     /// Takes back the forgotten purposes of which the network has one of these transactions.
     pub fn recall(&mut self, present: &BTreeSet<Txid>) {
+        self.release_undone(present);
+
         for order in mem::take(&mut self.forgotten.orders) {
             let txids = Vec::from_iter(order.attempts.iter().map(|attempt| attempt.txid));
             if !self.may_recall(order.purpose.as_ref(), &txids, present) {

@@ -37,6 +37,11 @@ impl Book {
         self.holds.get(txid).is_some_and(|hold| hold.rival == *txid)
     }
 
+    /// Ends these holds for the transactions that the network has again.
+    pub(super) fn release_undone(&mut self, present: &BTreeSet<Txid>) {
+        self.holds.retain(|txid, hold| hold.rival != *txid || !present.contains(txid));
+    }
+
     pub(super) fn hold_without_rival(&mut self, txid: Txid) {
         self.holds.entry(txid).or_insert(Hold { rival: txid, is_cancellation: false, is_told: false });
     }
