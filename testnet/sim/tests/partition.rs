@@ -148,3 +148,23 @@ fn a_sync_does_not_drop_a_requested_block() {
         assert_eq!(world.height(BEHIND), 27, "the far peer is {far_ms} ms away");
     }
 }
+
+/// The other half is so far ahead that the reorganisation happens during a sync.
+#[test]
+fn a_payment_that_returns_in_a_sync_spreads() {
+    let mut world = World::new(WorldConfig::new(42, 2, vec![(0, 1)], Network::constant(10)));
+    world.run(5_000);
+    world.split_from(1);
+
+    let undone = payment(0, 5_000);
+    assert!(world.submit(0, undone.clone()));
+    mine(&mut world, 0, 1);
+    mine(&mut world, 1, 30);
+
+    world.schedule(0, Event::Heal);
+    while !world.agrees() {
+        world.run(1_000);
+    }
+    world.run(20_000);
+    assert!(holds(&world, 1, &undone.txid()));
+}

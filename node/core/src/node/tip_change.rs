@@ -163,6 +163,11 @@ impl Node {
     /// Transactions outside the mempool follow the chain too, and peers hear of those that returned.
     fn update_relay(&mut self, changes: &TipChange, returned: &[Txid]) {
         self.transaction_relay.tip_moved(!changes.disconnected.is_empty());
+
+        // Also during a sync: no other node may have them.
+        for entry in returned.iter().filter_map(|txid| self.mempool.get(txid)) {
+            self.transaction_relay.announce_returned(entry.wtxid, &self.mempool, self.now, &mut self.random);
+        }
         if self.chain.is_syncing() {
             return;
         }
@@ -173,9 +178,6 @@ impl Node {
             self.confirm_transactions(&position.hash);
         }
 
-        for entry in returned.iter().filter_map(|txid| self.mempool.get(txid)) {
-            self.transaction_relay.announce_returned(entry.wtxid, &self.mempool, self.now, &mut self.random);
-        }
         self.transaction_relay.announce_backlogs(&self.mempool, self.now, &mut self.random);
 
         let asks = self.transaction_relay.request_early(&self.chain, &self.mempool, self.now);
