@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
 from .errors import TallyError
@@ -11,7 +10,8 @@ if TYPE_CHECKING:
     from .network import Network
 
 
-class Restorable(ABC):
+# Not an `ABC`: notebooks do not complete the names of a class with that metaclass.
+class Restorable:
     """A wallet, a policy or a channel. The saved state to which its network goes back may lack it."""
 
     def __init__(self, network: Network, description: str) -> None:
@@ -19,9 +19,9 @@ class Restorable(ABC):
         self._description = description
         self._chain = network.chain_id()
 
-    @abstractmethod
     def _exists(self) -> bool:
         """Whether the network has it now. Another one with the same name does not count."""
+        raise NotImplementedError
 
     def is_removed(self) -> bool:
         """Whether the network has gone back to a state without it."""
