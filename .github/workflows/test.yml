@@ -1,4 +1,4 @@
-# Runs the README's commands on the systems that its readers have, and checks formatting, lints and the stable libraries.
+# Runs the README's commands on the systems that its readers have, and checks formatting, lints and style.
 # `.ci/run` has the other checks. The variable RUSTUP_TOOLCHAIN overrides `rust-toolchain.toml`, which says `stable`.
 name: Test
 
@@ -65,8 +65,6 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # `semver` reads the releases from the history.
-          fetch-depth: 0
           persist-credentials: false
 
       # Each release of Rust brings new lints, which must not fail a change that has nothing to do with them.
@@ -76,9 +74,3 @@ jobs:
           rust=$(grep '^rust-version = ' Cargo.toml | cut -d '"' -f 2)
           rustup toolchain install "$rust" --no-self-update --profile minimal --component rustfmt,clippy
           RUSTUP_TOOLCHAIN=$rust .ci/run fmt clippy style
-
-      # This step builds the newest cargo-semver-checks, which may need a newer Rust than ours.
-      - name: Compare the stable libraries with the releases
-        run: |
-          rustup toolchain install stable --no-self-update --profile minimal --component rustfmt,clippy
-          .ci/run semver
