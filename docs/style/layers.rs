@@ -42,11 +42,9 @@ const MODULES: &[Layered] = &[
 ];
 
 /// Files that may import a name from above, because the two describe each other.
-const EXCEPTIONS: [(&str, &str); 2] = [
+const EXCEPTIONS: [(&str, &str); 1] = [
     // An error says how far ahead a header may be dated.
     ("shared/consensus/src/error.rs", "header"),
-    // The store keeps the figures of the UTXO set, which reads its coins from the store.
-    ("node/core/src/chain/store/mod.rs", "coins"),
 ];
 
 /// The module from which the root imports a name, or else the name itself.

@@ -12,11 +12,11 @@ use tally_primitives::units::{Amount, Height};
 use tally_wire::limits::MAX_LOCATOR_HASHES as MAX_LOCATOR;
 
 use crate::chain::ChainError;
-use crate::chain::coins::{CoinFigures, CoinSetHash, CoinsCache, change_coin};
+use crate::chain::coins::{CoinsCache, change_coin};
 use crate::chain::error::NoLongerValid;
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::store::memory::MemoryStore;
-use crate::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinStats};
+use crate::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinFigures, CoinSetHash, CoinStats};
 use crate::chain::witnesses::VerifiedCache;
 use crate::chain::writes::Writes;
 

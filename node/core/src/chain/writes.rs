@@ -6,10 +6,10 @@ use std::sync::Arc;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 
-use crate::chain::coins::{CoinFigures, CoinsCache};
+use crate::chain::coins::CoinsCache;
 use crate::chain::ids::BlockIds;
 use crate::chain::index::{BlockIndex, EntryId};
-use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats, MAX_COIN_OPERATIONS, StoreError};
+use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinFigures, CoinStats, MAX_COIN_OPERATIONS, StoreError};
 
 /// With this many bytes of bodies, a change set leaves even during initial sync.
 const MAX_BODY_BYTES: usize = 8 << 20;

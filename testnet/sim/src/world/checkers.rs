@@ -6,8 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tally_node_core::chain::Chain;
-use tally_node_core::chain::coins::CoinSetHash;
-use tally_node_core::chain::store::CoinStats;
+use tally_node_core::chain::store::{CoinSetHash, CoinStats};
 use tally_node_core::node::Node;
 use tally_node_core::node::limits::{MAX_ADDRESS_BOOK, MAX_ORPHANS_PER_PEER};
 use tally_node_core::validator::Validator;

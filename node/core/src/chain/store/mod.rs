@@ -4,22 +4,22 @@
 //! each of them as a whole. So the chain runs on any store: on files and a database in the daemon, in memory in tests
 //! and in the simulator.
 
+mod coin_set;
 pub mod memory;
 
 use std::sync::Arc;
 
-use rayon::iter::ParallelIterator;
-use rayon::slice::ParallelSlice;
 use serde::{Deserialize, Serialize};
 use tally_primitives::block::{Block, Header};
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, FilterHash};
 use tally_primitives::transaction::{Coin, OutPoint};
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Height;
 
-use crate::chain::coins::{CoinFigures, CoinSetHash};
 use crate::chain::filters::FilterRecord;
-use crate::chain::ids::{BlockIds, IdMap};
+use crate::chain::ids::BlockIds;
+
+pub use coin_set::{CoinChange, CoinChanges, CoinFigures, CoinSetHash, CoinStats};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
@@ -110,18 +110,6 @@ pub struct BlockUndo {
     pub spent: Vec<Vec<Coin>>,
 }
 
-/// A coin before and afterwards; the two differ.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CoinChange {
-    /// `None` if the coin was not in the set.
-    pub before: Option<Coin>,
-    /// `None` if the coin is spent. If it was there before, a reorganisation has confirmed it at another height.
-    pub now: Option<Coin>,
-}
-
-/// Changes of the coin set. Nothing may depend on their order.
-pub type CoinChanges = IdMap<OutPoint, CoinChange>;
-
 /// What has to be stored together: all of it or nothing.
 ///
 /// The coins always match the tip: with `tip` absent there are no coin operations. Change sets are applied in the order
@@ -153,80 +141,6 @@ impl ChangeSet {
             && self.index.is_empty()
             && self.coins.is_empty()
             && self.tip.is_none()
-    }
-}
-
-/// Changes that one processor hashes: fewer are not worth handing to another one.
-const HASHED_TOGETHER: usize = 512;
-
-/// Figures of a coin set, equal on all nodes with the same tip. They take 2 KB, so do not copy them for every coin.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CoinStats {
-    pub count: u64,
-    pub total: Amount,
-    pub hash: CoinSetHash,
-}
-
-impl CoinStats {
-    /// The figures after these changes. Many are hashed on all processors, since a sum does not depend on the order.
-    ///
-    /// A coin that one change set creates and a later one spends is hashed, even if it never reaches the index. Hashing
-    /// the store's buffer instead would move these figures from the core into every store.
-    pub fn after(self, changes: &CoinChanges) -> Self {
-        if changes.len() <= HASHED_TOGETHER {
-            return self.after_each(changes);
-        }
-        let changes: Vec<_> = changes.iter().collect();
-        let parts = changes.par_chunks(HASHED_TOGETHER).map(|part| Self::default().after_each(part.iter().copied()));
-        parts.collect::<Vec<_>>().iter().fold(self, Self::and)
-    }
-
-    fn after_each<'a>(mut self, changes: impl IntoIterator<Item = (&'a OutPoint, &'a CoinChange)>) -> Self {
-        let (mut gone, mut new) = (Vec::new(), Vec::new());
-        for (outpoint, change) in changes {
-            gone.extend(change.before.as_ref().map(|coin| (outpoint, coin)));
-            new.extend(change.now.as_ref().map(|coin| (outpoint, coin)));
-        }
-        gone.iter().for_each(|(_, coin)| self.subtract(coin));
-        new.iter().for_each(|(_, coin)| self.add(coin));
-        self.hash.remove_each(&gone);
-        self.hash.insert_each(&new);
-        self
-    }
-
-    /// Both sets together; sums wrap around.
-    fn and(mut self, other: &Self) -> Self {
-        self.count = self.count.wrapping_add(other.count);
-        self.total = Amount::from_notches(self.total.to_notches().wrapping_add(other.total.to_notches()));
-        self.hash.insert_all(&other.hash);
-        self
-    }
-
-    /// Counts a coin. Sums wrap around: damaged figures lead to odd figures, and an audit finds them.
-    fn add(&mut self, coin: &Coin) {
-        self.count = self.count.wrapping_add(1);
-        self.total = Amount::from_notches(self.total.to_notches().wrapping_add(coin.output.value.to_notches()));
-    }
-
-    fn subtract(&mut self, coin: &Coin) {
-        self.count = self.count.wrapping_sub(1);
-        self.total = Amount::from_notches(self.total.to_notches().wrapping_sub(coin.output.value.to_notches()));
-    }
-
-    pub fn insert(&mut self, outpoint: &OutPoint, coin: &Coin) {
-        self.add(coin);
-        self.hash.insert(outpoint, coin);
-    }
-
-    pub fn remove(&mut self, outpoint: &OutPoint, coin: &Coin) {
-        self.subtract(coin);
-        self.hash.remove(outpoint, coin);
-    }
-
-    /// The figures with one more coin. For many coins, [`CoinStats::insert`] does not copy the state each time.
-    pub fn with(mut self, outpoint: &OutPoint, coin: &Coin) -> Self {
-        self.insert(outpoint, coin);
-        self
     }
 }
 

@@ -8,9 +8,8 @@ use std::collections::hash_map::Entry;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tally_node_core::chain::coins::CoinFigures;
 use tally_node_core::chain::ids::IdMap;
-use tally_node_core::chain::store::{ChangeSet, CoinChange, CoinStats, IndexRecord, MAX_COIN_OPERATIONS};
+use tally_node_core::chain::store::{ChangeSet, CoinChange, CoinFigures, CoinStats, IndexRecord, MAX_COIN_OPERATIONS};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};

@@ -5,7 +5,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 
-use crate::chain::coins::{CoinSetHash, element};
+use super::{CoinSetHash, element};
 
 fn coin(txid: u8, index: u32, value: u64, height: u32, coinbase: bool) -> (OutPoint, Coin) {
     let output = Output { value: Amount::from_notches(value), lock: LockHash::from_bytes([0x22; 32]) };
