@@ -121,7 +121,3 @@ pub fn check_filter_commitments(coinbase: &Transaction, expected: FilterCommitme
         None => Ok(()),
     }
 }
-
-#[expect(deprecated, reason = "released paths keep working")]
-pub use deprecated::{check_merkle_not_mutated, check_merkle_root};
-mod deprecated;

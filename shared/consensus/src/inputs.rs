@@ -229,7 +229,3 @@ fn coins_of<'a>(transaction: &Transaction, spent: &'a [Coin]) -> Result<&'a [Coi
     let inputs = &transaction.inputs;
     spent.get(..inputs.len()).ok_or_else(|| RuleError::MissingCoin { outpoint: inputs[spent.len()].outpoint })
 }
-
-#[expect(deprecated, reason = "released paths keep working")]
-pub use deprecated::check_policy_satisfied;
-mod deprecated;

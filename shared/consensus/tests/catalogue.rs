@@ -137,7 +137,6 @@ fn calls<'a>(source: &'a str, function: &str) -> Vec<&'a str> {
 #[test]
 fn the_node_calls_the_function_of_every_rule() {
     let mut files = rust_files("src");
-    files.retain(|path| !path.ends_with("deprecated.rs"));
     files.push(crate_folder().join("../../node/core/src/chain/connect.rs"));
     let source: String = files.iter().map(|path| read(path)).collect();
 

@@ -1,16 +1,15 @@
 //! BLK-01 to BLK-07.
 
-#![expect(deprecated, reason = "a test through a released wrapper covers the wrapper and its rule")]
-
 use tally_consensus::block::{
     check_block, check_block_size, check_coinbase_height, check_coinbase_position, check_coinbase_value,
-    check_filter_commitments, check_merkle_not_mutated, check_merkle_root,
+    check_filter_commitments, check_merkle_root_matches, check_tree_not_mutated,
 };
 use tally_consensus::error::CoinbaseFault;
 use tally_consensus::{RuleError, RuleId};
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::filter_commitment::FilterCommitment;
 use tally_primitives::hash::{FilterHash, LockHash, MerkleRoot};
+use tally_primitives::merkle;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
@@ -60,7 +59,7 @@ fn blk_02_refuses_another_headers_body() {
         let error = check_block(&other, HEIGHT).unwrap_err();
         let computed = other.merkle_root();
         assert_eq!(error, RuleError::MerkleRootMismatch { header: honest.header.merkle_root, computed }, "{name}");
-        assert_eq!(check_merkle_root(&other), Err(error.clone()));
+        assert_eq!(check_merkle_root_matches(&other, computed), Err(error.clone()));
         assert!(!error.is_permanent(), "the honest block has the same hash");
     }
     assert_eq!(check_block(&honest, HEIGHT), Ok(()));
@@ -68,7 +67,8 @@ fn blk_02_refuses_another_headers_body() {
 
 #[test]
 fn blk_02_accepts_the_root_of_the_transactions() {
-    assert_eq!(check_merkle_root(&block(transactions(7))), Ok(()));
+    let honest = block(transactions(7));
+    assert_eq!(check_merkle_root_matches(&honest, honest.merkle_root()), Ok(()));
 }
 
 #[test]
@@ -86,7 +86,8 @@ fn blk_03_refuses_each_form_of_repeated_transactions() {
         }
         let error = check_block(&mutated, HEIGHT).unwrap_err();
         assert_eq!(error, RuleError::MutatedMerkleTree { root: honest.header.merkle_root }, "{count} + {repeated}");
-        assert_eq!(check_merkle_not_mutated(&mutated), Err(error.clone()));
+        let (root, is_mutated) = merkle::root_and_mutation(&mutated.wtxids());
+        assert_eq!(check_tree_not_mutated(root, is_mutated), Err(error.clone()));
         assert!(!error.is_permanent(), "the honest block has the same hash");
         assert_eq!(mutated.hash(), honest.hash());
         assert_eq!(check_block(&honest, HEIGHT), Ok(()), "{count} + {repeated}: the honest twin");
@@ -118,7 +119,8 @@ fn a_mutated_tree_with_another_root_mismatches() {
 #[test]
 fn blk_03_accepts_every_honest_number_of_transactions() {
     for count in 1..=40 {
-        assert_eq!(check_merkle_not_mutated(&block(transactions(count))), Ok(()), "{count} transactions");
+        let (root, is_mutated) = merkle::root_and_mutation(&block(transactions(count)).wtxids());
+        assert_eq!(check_tree_not_mutated(root, is_mutated), Ok(()), "{count} transactions");
     }
 }
 

@@ -1,17 +1,15 @@
 //! IN-01 to IN-07.
 
-#![expect(deprecated, reason = "a test through a released wrapper covers the wrapper and its rule")]
-
 use proptest::prelude::{Just, Strategy, any, prop, prop_oneof, proptest};
 use tally_consensus::inputs::{
     InputContext, check_amounts, check_coin_exists, check_coinbase_mature, check_inputs, check_inputs_cover_outputs,
-    check_nothing_left_over, check_policy_matches_lock, check_policy_satisfied, check_policy_within_limits,
-    check_witness, check_witnesses,
+    check_nothing_left_over, check_policy_matches_lock, check_policy_within_limits, check_witness,
+    check_witness_satisfies_policy, check_witnesses,
 };
 use tally_consensus::{RuleError, RuleId};
 use tally_primitives::hash::{BlockHash, LockHash, SigHash};
 use tally_primitives::keys::Signature;
-use tally_primitives::spending::{PolicyLimitError, SpendContext, SpendError, SpendingPolicy, Witness};
+use tally_primitives::spending::{PolicyLimitError, SpendContext, SpendError, SpendingPolicy, Verify, Witness};
 use tally_primitives::transaction::{Coin, Transaction};
 use tally_primitives::units::{Amount, Height};
 
@@ -21,6 +19,12 @@ use super::support::{
 
 fn context() -> InputContext {
     InputContext { height: HEIGHT, coinbase_maturity: 10, genesis: params().genesis_hash() }
+}
+
+/// The verdict of IN-06 alone on a witness that spends `coin` at `height`.
+fn check_in_06(witness: &Witness, coin: &Coin, sighash: &SigHash, height: Height) -> Result<(), RuleError> {
+    let context = SpendContext { height, coin_height: coin.height, sighash };
+    check_witness_satisfies_policy(0, witness, &context, &mut Verify::Now)
 }
 
 /// A valid spending of two coins of 60 and 40 notches by keys 1 and 2, which pays 90.
@@ -271,13 +275,13 @@ fn in_06_refuses_an_unsatisfied_policy() {
     ];
     for (name, policy, source) in cases {
         let witness = input(outpoint(1), &policy).witness;
-        let verdict = check_policy_satisfied(0, &witness, &coin(1, &policy, 15), &SigHash::from_bytes([1; 32]), height);
+        let verdict = check_in_06(&witness, &coin(1, &policy, 15), &SigHash::from_bytes([1; 32]), height);
         assert_eq!(verdict, Err(unsatisfied(0, source)), "{name}");
     }
     let policy = SpendingPolicy::Preimage(preimage(1).hash());
     let mut witness = input(outpoint(1), &policy).witness;
     witness.preimages = vec![preimage(2)];
-    let verdict = check_policy_satisfied(0, &witness, &coin(1, &policy, 15), &SigHash::from_bytes([1; 32]), height);
+    let verdict = check_in_06(&witness, &coin(1, &policy, 15), &SigHash::from_bytes([1; 32]), height);
     assert_eq!(verdict, Err(unsatisfied(0, SpendError::WrongPreimage { index: 0 })));
 }
 
@@ -299,7 +303,7 @@ fn in_06_accepts_a_satisfied_policy() {
         let mut witness = input(outpoint(1), &policy).witness;
         witness.preimages = vec![preimage(1); preimages];
         let sighash = SigHash::from_bytes([1; 32]);
-        let verdict = check_policy_satisfied(0, &witness, &coin(1, &policy, 15), &sighash, HEIGHT);
+        let verdict = check_in_06(&witness, &coin(1, &policy, 15), &sighash, HEIGHT);
         assert_eq!(verdict, Ok(()), "{name}");
     }
 }
@@ -368,7 +372,7 @@ proptest! {
         };
         let sighash = SigHash::from_bytes([1; 32]);
         let coin = coin(1, &witness.policy, 15);
-        assert_eq!(check_policy_satisfied(0, &witness, &coin, &sighash, HEIGHT), Ok(()));
+        assert_eq!(check_in_06(&witness, &coin, &sighash, HEIGHT), Ok(()));
         let walk = witness.evaluate(&SpendContext { height: HEIGHT, coin_height: coin.height, sighash: &sighash });
         let expected = match walk {
             Err(SpendError::LeftOver { signatures, preimages }) => {
