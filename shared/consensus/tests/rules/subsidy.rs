@@ -1,6 +1,6 @@
 //! The subsidy's schedule.
 
-use tally_consensus::subsidy::{issued, subsidy};
+use tally_consensus::subsidy::subsidy;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 
@@ -35,36 +35,25 @@ fn it_halves_at_the_interval_and_ends() {
 #[test]
 fn genesis_has_none() {
     assert_eq!(at(&Params::mainnet(), 0), 0);
-    assert_eq!(issued(&Params::mainnet(), Height::GENESIS), Amount::ZERO);
-}
-
-#[test]
-fn issued_is_the_sum_of_all_subsidies() {
-    let mut params = Params::devnet();
-    for (interval, first) in [(150, 5_000_000_000), (1, 1 << 40), (7, 999), (0, 3)] {
-        params.halving_interval = interval;
-        params.subsidy = Amount::from_notches(first);
-        let mut sum = 0;
-        for height in 0..6_000 {
-            sum += at(&params, height);
-            assert_eq!(issued(&params, Height::new(height)).to_notches(), sum, "interval {interval}, height {height}");
-        }
-    }
 }
 
 #[test]
 fn all_subsidies_are_within_the_maximum_supply() {
-    let all = issued(&Params::mainnet(), Height::new(u32::MAX));
+    // The subsidy is the same throughout an interval, and nothing is left after 64 halvings. Genesis has none.
+    let mainnet = Params::mainnet();
+    let interval = mainnet.halving_interval;
+    let intervals = (1..=64).map(|number| u64::from(interval) * at(&mainnet, number * interval - 1));
+    let all = Amount::from_notches(intervals.sum::<u64>() - at(&mainnet, 1));
+
     assert!(all < Amount::MAX_SUPPLY);
     // Rounding down at each halving, and the genesis block without a subsidy, leave this much unissued.
     assert_eq!(Amount::MAX_SUPPLY.checked_sub(all), Some(Amount::from_notches(2_310_000 + 5_000_000_000)));
 }
 
 #[test]
-fn an_endless_schedule_saturates() {
+fn an_interval_of_zero_never_halves() {
     let mut params = Params::devnet();
     params.halving_interval = 0;
     params.subsidy = Amount::from_notches(u64::MAX / 2);
-    assert_eq!(issued(&params, Height::new(3)).to_notches(), u64::MAX);
     assert_eq!(at(&params, u32::MAX), u64::MAX / 2);
 }
