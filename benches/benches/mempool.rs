@@ -210,7 +210,7 @@ fn overflow(plan: &Plan, count: usize, half: usize, figures: &mut Vec<Figure>) {
     }
     let count = world.mempool.len() as f64;
     let started = Instant::now();
-    assert_eq!(world.mempool.expire(&world.stored.chain).len() as f64, count, "all are old");
+    assert_eq!(world.mempool.expire(usize::MAX, &world.stored.chain).len() as f64, count, "all are old");
     figures.push(("expiry of one", millis(started) * 1_000.0 / count, "us"));
 }
 

@@ -111,12 +111,6 @@ impl CoinsCache {
         }
     }
 
-    pub fn revert(&mut self, changes: &CoinChanges) {
-        for (outpoint, change) in changes {
-            change_coin(&mut self.dirty, *outpoint, change.now, change.before);
-        }
-    }
-
     /// Number of coin operations that the next change set has.
     pub fn dirty_len(&self) -> usize {
         self.dirty.len()

@@ -30,7 +30,6 @@ pub(super) struct Damage {
 
 /// A branch with more work is stored, and the chain cannot move there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct BlockedReorg {
     /// The active block whose body or undo data the store has lost.
     pub block: Position,

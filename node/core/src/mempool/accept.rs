@@ -327,12 +327,9 @@ impl Mempool {
     }
 
     /// Removes transactions that have waited too long, with their descendants. To be called now and then.
-    pub fn expire(&mut self, chain: &Chain) -> Vec<(Txid, RemovalReason)> {
-        self.expire_up_to(usize::MAX, chain)
-    }
-
-    /// As [`Mempool::expire`], but stops after the family of transactions with which it reaches `count`.
-    pub(crate) fn expire_up_to(&mut self, count: usize, chain: &Chain) -> Vec<(Txid, RemovalReason)> {
+    ///
+    /// It stops after the family of transactions with which it reaches `count`.
+    pub fn expire(&mut self, count: usize, chain: &Chain) -> Vec<(Txid, RemovalReason)> {
         let mut expired = Vec::new();
         while expired.len() < count
             && let Some(oldest) = self.pool.oldest()

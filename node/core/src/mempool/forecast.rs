@@ -39,7 +39,6 @@ const MIN_OBSERVED_BLOCKS: u64 = 3;
 
 /// The fee rates for one target.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Forecast {
     blocks: u32,
     /// The bytes of transactions in a block.
@@ -111,11 +110,6 @@ impl Forecast {
 }
 
 impl Mempool {
-    /// [`Forecast::rate_for`] a payment of the usual size.
-    pub fn advised_rate(&self, blocks: u32) -> Option<FeeRate> {
-        self.forecast(blocks).rate_for(USUAL_SIZE)
-    }
-
     /// The fee rates for a confirmation within this many blocks. A longer target never costs more.
     pub fn forecast(&self, target: u32) -> Forecast {
         let target = target.clamp(1, MAX_TARGET_BLOCKS);

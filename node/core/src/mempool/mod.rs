@@ -185,7 +185,7 @@ impl Mempool {
     }
 
     /// The lowest fee rate with which transactions were confirmed in time; `None` if there are too few to tell. A
-    /// wallet should pay [`Mempool::advised_rate`] instead.
+    /// wallet should pay the rate of [`Mempool::forecast`] instead.
     pub fn estimate(&self, blocks: u32) -> Option<FeeRate> {
         self.estimator.estimate(blocks).map(|rate| rate.max(self.policy.min_fee_rate))
     }

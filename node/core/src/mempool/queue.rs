@@ -27,7 +27,6 @@ const MAX_LEFT_OUT: usize = 100;
 
 /// A block of the queue. It has at least one transaction.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct QueuedBlock<'a> {
     /// The highest fee rate first, and parents before their children.
     pub transactions: Vec<QueuedTransaction<'a>>,
@@ -35,25 +34,10 @@ pub struct QueuedBlock<'a> {
 }
 
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct QueuedTransaction<'a> {
     pub entry: &'a Entry,
     /// That of its chunk, so a child that pays for its parent raises the parent's.
     pub rate: FeeRate,
-}
-
-impl QueuedBlock<'_> {
-    /// The fee rate of the byte in the middle.
-    pub fn median_rate(&self) -> FeeRate {
-        let mut bytes = 0;
-        for transaction in &self.transactions {
-            bytes += transaction.entry.size;
-            if 2 * bytes >= self.bytes {
-                return transaction.rate;
-            }
-        }
-        FeeRate::ZERO
-    }
 }
 
 impl Pool {

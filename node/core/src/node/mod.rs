@@ -462,13 +462,6 @@ impl Node {
     }
 }
 
-impl Node {
-    #[deprecated(note = "renamed to `commit_pending`")]
-    pub fn hand_over(&mut self, now: Timestamp) {
-        self.commit_pending(now);
-    }
-}
-
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
     /// Program and version, for peers: printable ASCII, of which at most 64 bytes are sent.

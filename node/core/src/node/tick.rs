@@ -143,7 +143,7 @@ impl Node {
     }
 
     fn expire_transactions(&mut self) {
-        let expired = self.mempool.expire_up_to(EXPIRY_STEP_TRANSACTIONS, &self.chain);
+        let expired = self.mempool.expire(EXPIRY_STEP_TRANSACTIONS, &self.chain);
         self.is_expiry_unfinished = expired.len() >= EXPIRY_STEP_TRANSACTIONS;
         for (txid, reason) in expired {
             self.emit(Event::TransactionRemoved { txid, reason });

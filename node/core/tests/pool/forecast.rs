@@ -1,6 +1,6 @@
 //! What counts for the advised fee rate. `testnet/sim/tests/rush_hour` judges the advice in whole markets.
 
-use tally_node_core::mempool::{KeptTransaction, Mempool, RelayPolicy};
+use tally_node_core::mempool::{KeptTransaction, Mempool, RelayPolicy, USUAL_SIZE};
 use tally_node_core::testing::{allocations, branch_on, outputs_of, params, pay_on, split};
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::FeeRate;
@@ -65,7 +65,7 @@ impl Market {
 
     /// In notches per 1,000 bytes.
     fn advice(&self, blocks: u32) -> Option<u64> {
-        self.bench.pool.advised_rate(blocks).map(FeeRate::to_notches_per_kilobyte)
+        self.bench.pool.forecast(blocks).rate_for(USUAL_SIZE).map(FeeRate::to_notches_per_kilobyte)
     }
 }
 

@@ -299,11 +299,11 @@ fn what_waits_too_long_expires_with_its_children() {
     bench.send(&child).unwrap();
     bench.send(&other).unwrap();
     let_the_chain_reach(&mut bench, after(start, 24 * 13));
-    assert!(bench.pool.expire(&bench.chain.chain).is_empty(), "13 days by the time of the chain");
+    assert!(bench.pool.expire(usize::MAX, &bench.chain.chain).is_empty(), "13 days by the time of the chain");
     let end = after(start, 24 * 14 + 1);
     bench.now = end;
     let_the_chain_reach(&mut bench, end);
-    let mut expired = bench.pool.expire(&bench.chain.chain);
+    let mut expired = bench.pool.expire(usize::MAX, &bench.chain.chain);
     expired.sort_unstable();
     let mut expected = [(old.txid(), RemovalReason::Expired), (child.txid(), RemovalReason::Expired)];
     expected.sort_unstable();
@@ -332,7 +332,7 @@ fn a_corrected_clock_expires_no_new_payments() {
     assert_eq!(refused, Err(MempoolError::Expired { txid: old.txid() }));
     bench.pool.accept(new.clone(), &bench.chain.chain, clock).unwrap();
     assert_eq!(bench.pool.get(&kept.txid()).map(|entry| entry.time), Some(hour_ago));
-    assert_eq!(bench.pool.expire(&bench.chain.chain), []);
+    assert_eq!(bench.pool.expire(usize::MAX, &bench.chain.chain), []);
     assert!(bench.pool.contains(&new.txid()));
 }
 
