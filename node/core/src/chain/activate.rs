@@ -25,18 +25,17 @@ pub(super) struct Progress {
 }
 
 impl Chain {
-    /// Takes one step toward the best branch, or toward `target` if the caller has chosen one. A step either disconnects
-    /// the tip, or connects as many blocks as fit into a [`Window`]. [`Chain::activate`] repeats it until no branch is
-    /// better than the tip; on a long way it pauses, and the node calls it again. All of this happens in memory:
-    /// [`Chain::take_changes`] hands it to the store later.
+    /// Takes one step toward the best branch. A step either disconnects the tip, or connects as many blocks as fit
+    /// into a [`Window`]. [`Chain::activate`] repeats it until no branch is better than the tip; on a long way it pauses,
+    /// and the node calls it again. All of this happens in memory: [`Chain::take_changes`] hands it to the store later.
     ///
     /// No code undoes a reorganisation that meets a bad block. The next step simply chooses again. If the old branch is
     /// the best one without the bad block, the same steps lead back to it.
-    pub(super) fn step(&mut self, target: Option<EntryId>, progress: &mut Progress) -> Result<(), StoreFault> {
+    pub(super) fn step(&mut self, progress: &mut Progress) -> Result<(), StoreFault> {
         // Choose the branch with the most work, among those whose blocks are all here and not marked invalid. Of two equal
         // ones, the one whose blocks were all here first wins. If that is the active chain, the tip stays.
         let tip = self.tip_id();
-        let Some(best) = target.or_else(|| self.candidates.best(&self.index, tip)) else {
+        let Some(best) = self.candidates.best(&self.index, tip) else {
             return Ok(());
         };
 

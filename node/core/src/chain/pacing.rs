@@ -9,7 +9,7 @@ use crate::chain::activate::Progress;
 use crate::chain::candidates::Candidate;
 use crate::chain::error::StoreFault;
 use crate::chain::index::EntryId;
-use crate::chain::{Activation, Chain, ChainError, Rejection, TipChange};
+use crate::chain::{Activation, Chain, ChainError, TipChange};
 
 /// Coin operations after which [`Chain::activate`] pauses. A thousand blocks may have waited for one missing body, and
 /// this limits how much has to be stored at once.
@@ -29,27 +29,15 @@ impl Chain {
     pub(crate) fn activate_within(&mut self, budget: usize, old_tip: EntryId) -> Result<Activation, ChainError> {
         let mut progress = Progress::default();
         while progress.operations < budget && !self.is_held.load(Ordering::Relaxed) && self.activation_pending() {
-            self.step_and_repair(None, &mut progress)?;
+            self.step_and_repair(&mut progress)?;
         }
 
         self.candidates.drop_outdone(&self.index, self.active.tip_id());
         Ok(Activation { changes: self.active.changes_since(&self.index, old_tip), rejected: progress.rejected })
     }
 
-    /// Connects the blocks between the tip and its descendant `target`, as many as one step takes. Returns the number of coin
-    /// operations of the blocks that stay, and one more for a bad block.
-    pub fn connect_toward(&mut self, target: EntryId, rejected: &mut Vec<Rejection>) -> Result<usize, ChainError> {
-        let mut progress = Progress::default();
-        if self.index.leads_to(self.tip_id(), target) {
-            self.step_and_repair(Some(target), &mut progress)?;
-        }
-
-        rejected.extend(progress.rejected);
-        Ok(progress.operations)
-    }
-
-    fn step_and_repair(&mut self, target: Option<EntryId>, progress: &mut Progress) -> Result<(), ChainError> {
-        match self.step(target, progress) {
+    fn step_and_repair(&mut self, progress: &mut Progress) -> Result<(), ChainError> {
+        match self.step(progress) {
             Ok(()) => {}
             Err(StoreFault::BodyLost(id)) => {
                 self.forget_body(id);

@@ -1,6 +1,7 @@
 //! What counts for the advised fee rate. `testnet/sim/tests/rush_hour` judges the advice in whole markets.
 
-use tally_node_core::mempool::{KeptTransaction, Mempool, RelayPolicy, USUAL_SIZE};
+use tally_node_core::mempool::forecast::USUAL_SIZE;
+use tally_node_core::mempool::{KeptTransaction, Mempool, RelayPolicy};
 use tally_node_core::testing::{allocations, branch_on, outputs_of, params, pay_on, split};
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::FeeRate;

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
+use crate::chain::activate::Progress;
 use crate::chain::connect::coin_operations;
 use crate::chain::ids::BlockIds;
 use crate::testing::{BlockBuilder, TestChain, allocations, branch_on, now, outputs_of, params, pay_on, split};
@@ -57,9 +58,9 @@ fn a_bad_block_counts_as_one_operation() {
         let ids = Arc::new(BlockIds::of(block));
         test.chain.stage_block(Arc::new(block.clone()), ids, now()).unwrap();
     }
-    let target = test.chain.index().find(&above[49].hash()).unwrap();
-    let mut rejected = Vec::new();
-    let operations = test.chain.connect_toward(target, &mut rejected).unwrap();
-    assert_eq!((rejected[0].hash, test.chain.tip().hash), (bad.hash(), good.hash()));
-    assert_eq!(operations, coin_operations(&good) + 1);
+
+    let mut progress = Progress::default();
+    assert!(test.chain.step(&mut progress).is_ok());
+    assert_eq!((progress.rejected[0].hash, test.chain.tip().hash), (bad.hash(), good.hash()));
+    assert_eq!(progress.operations, coin_operations(&good) + 1);
 }
