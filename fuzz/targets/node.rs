@@ -31,7 +31,10 @@ pub fn peers_dat(data: &[u8]) {
     let _ = SavedBook::decode(data, genesis);
     let with_checksum = [data, &sha256d(data)[..]].concat();
     let Ok(saved) = SavedBook::decode(&with_checksum, genesis) else { return };
-    assert_eq!(saved.encode(), with_checksum);
+    // A book has one encoding. The first four bytes name the format, and only the newest one is written.
+    let written = saved.encode();
+    assert!(written == with_checksum || written[..4] != with_checksum[..4]);
+    assert_eq!(SavedBook::decode(&written, genesis).as_ref(), Ok(&saved));
     let finding = FindingConfig { saved: Some(saved), full_peers: 8, block_only_peers: 2, ..FindingConfig::default() };
     let mut story = Story::new(NodeConfig { finding, ..NodeConfig::default() });
     assert!(story.node.address_book().len() <= MAX_ADDRESS_BOOK);

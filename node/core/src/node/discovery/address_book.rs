@@ -502,8 +502,7 @@ impl AddressBook {
 
     pub(crate) fn save(&self, genesis: BlockHash, anchors: Vec<SocketAddr>) -> SavedBook {
         let entries = self.entries.iter().map(|(address, entry)| (*address, entry.clone())).collect();
-        let format = if self.onions.is_empty() { PLAIN_FORMAT } else { FORMAT };
-        let plain = PlainBook { format, genesis, secret: self.secret, anchors, entries };
+        let plain = PlainBook { format: FORMAT, genesis, secret: self.secret, anchors, entries };
         SavedBook { plain, onions: self.onions.iter().map(|(address, onion)| (*address, *onion)).collect() }
     }
 
@@ -673,7 +672,7 @@ pub struct SavedBook {
     onions: Vec<(SocketAddr, OnionAddress)>,
 }
 
-/// The whole file in [`PLAIN_FORMAT`], if there are no onion services.
+/// The book without its onion services. In [`PLAIN_FORMAT`], this is the whole file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct PlainBook {
     format: u32,
@@ -698,15 +697,14 @@ impl SavedBook {
         match decode_saved(bytes, MAX_SAVED_BYTES, FORMAT, genesis) {
             Err(SavedError::WrongFormat { found: PLAIN_FORMAT, .. }) => {
                 let plain = decode_saved(bytes, MAX_SAVED_BYTES, PLAIN_FORMAT, genesis)?;
-                Ok(SavedBook { plain, onions: Vec::new() })
+                Ok(SavedBook { plain: PlainBook { format: FORMAT, ..plain }, onions: Vec::new() })
             }
             decoded => decoded,
         }
     }
 
-    /// Earlier versions can read a book without onion services.
     pub fn encode(&self) -> Vec<u8> {
-        if self.plain.format == PLAIN_FORMAT { encode_saved(&self.plain) } else { encode_saved(self) }
+        encode_saved(self)
     }
 
     pub fn len(&self) -> usize {

@@ -10,7 +10,7 @@ use tally_wire::{AddressRecord, Services};
 
 use crate::input::{Random, SavedError, WallClock, encode_saved};
 use crate::node::discovery::address_book::{
-    AddressBook, AddressEntry, AddressSource, PLAIN_FORMAT, PlainBook, SavedBook,
+    AddressBook, AddressEntry, AddressSource, FORMAT, PLAIN_FORMAT, PlainBook, SavedBook,
 };
 use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Scope, Secret, is_dialable, scope};
 
@@ -377,7 +377,8 @@ fn books_of_earlier_versions_open() {
     let saved = book.save(GENESIS, vec![public(1)]);
     let bytes = encode_saved(&PlainBook { format: PLAIN_FORMAT, ..saved.plain.clone() });
     let read = SavedBook::decode(&bytes, GENESIS).unwrap();
-    assert_eq!((read.plain.entries, read.plain.anchors), (saved.plain.entries, saved.plain.anchors));
+    assert_eq!(read, saved);
+    assert_eq!(read.encode()[..4], FORMAT.to_le_bytes(), "it is written in the newest format");
 }
 
 #[test]
