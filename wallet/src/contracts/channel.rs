@@ -184,10 +184,6 @@ pub struct ChannelState {
 impl ContractState for ChannelState {
     const WHAT: &str = "a payment channel";
 
-    fn version(&self) -> u32 {
-        if self.channel.has_own_rates { 3 } else { 2 }
-    }
-
     fn keep(&mut self, known: &ChannelState) {
         self.wallet = known.wallet.clone();
     }

@@ -14,7 +14,7 @@ use tally_primitives::keys::PublicKey;
 use super::replace::{self, folder_of, real_path, write_atomically};
 use super::wallet_file::FileError;
 
-/// The newest version that this program reads. It writes the oldest one that can hold the state, so that earlier programs can finish what they can.
+/// The version that this program writes, and the newest that it reads.
 ///
 /// 1: no version in the file, and absolute paths of the wallets. 2: the paths are relative to the file. 3: payments of a channel may have fee rates of
 /// their own.
@@ -64,11 +64,6 @@ pub fn check_free(path: &Path) -> Result<(), StateFileError> {
 pub trait ContractState: Serialize + DeserializeOwned {
     /// What the file describes, for errors.
     const WHAT: &str;
-
-    /// The oldest version that can hold this state.
-    fn version(&self) -> u32 {
-        2
-    }
 
     /// After the file was read again: keeps what this process knows better than the file.
     fn keep(&mut self, known: &Self);
@@ -122,7 +117,7 @@ impl<T: ContractState> StateFile<T> {
     ///
     /// If this fails, the step that it remembers must not be taken.
     pub fn save(&self) -> Result<(), StateFileError> {
-        let contents = Contents { version: self.state.version(), state: &self.state };
+        let contents = Contents { version: VERSION, state: &self.state };
         let text = serde_json::to_string_pretty(&contents).map_err(invalid(&self.path, T::WHAT))?;
         write_atomically(&self.path, format!("{text}\n").as_bytes())?;
         Ok(())

@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{ContractState, StateFile, StateFileError, relative, resolve};
+use super::{ContractState, StateFile, StateFileError, VERSION, relative, resolve};
 use crate::contracts::channel::{ChannelState, Side};
 use crate::contracts::swap::{Role, SwapState};
 
@@ -20,7 +20,7 @@ fn rewritten<T: ContractState + PartialEq + std::fmt::Debug>(name: &str) -> T {
     assert_eq!(read, written.state);
     let [mut old, new] = [vector(name), written.path.clone()]
         .map(|path| serde_json::from_slice::<Value>(&fs::read(path).unwrap()).unwrap());
-    old["version"] = 2.into();
+    old["version"] = VERSION.into();
     assert_eq!(old, new);
     read
 }
