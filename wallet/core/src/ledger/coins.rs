@@ -126,15 +126,6 @@ pub fn spends_any(transaction: &Transaction, inputs: &[Input]) -> bool {
     inputs.iter().any(|input| spends(transaction, input.outpoint))
 }
 
-/// Sums of coins that no payment may spend now.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Withheld {
-    /// Coins that could be spent if the owner had not frozen them.
-    pub frozen: Amount,
-    /// Coins that are not confirmed, not mature, or still locked.
-    pub waiting: Amount,
-}
-
 /// The three parts do not overlap. A coin that an unconfirmed transaction spends is in none of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Balance {

@@ -17,8 +17,8 @@ use self::tracked::{Patch, Tracked};
 use crate::keys::{Both, KeyPath, Keychain};
 
 pub use coins::{
-    Balance, CoinError, CoinStatus, Details, EndReason, Ending, Entry, Net, OwnedCoin, Record, Withheld, confirmations,
-    readable, saturating_sum, spendable, spends, spends_any, sum,
+    Balance, CoinError, CoinStatus, Details, EndReason, Ending, Entry, Net, OwnedCoin, Record, confirmations, readable,
+    saturating_sum, spendable, spends, spends_any, sum,
 };
 #[doc(hidden)]
 pub use state::CountedImport;

@@ -145,13 +145,9 @@ impl Options {
 }
 
 impl Review<'_> {
-    /// `archived` are the receipts that have left the book, as far as they may have the purpose.
-    pub fn send(&self, request: &SendRequest, caller: &Caller, archived: &[Receipt]) -> Result<Step, OrderError> {
-        self.send_coins(request, &[], caller, archived)
-    }
-
-    /// The same for a `send` that names its coins.
-    pub fn send_coins(
+    /// `coins` are those that the `send` names, if any. `archived` are the receipts that have left the book, as far as
+    /// they may have the purpose.
+    pub fn send(
         &self,
         request: &SendRequest,
         coins: &[OutPoint],

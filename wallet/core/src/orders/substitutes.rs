@@ -23,7 +23,6 @@ use super::{Book, Order, OwnPayment, Place, Review, Status};
 
 /// Something that a view cannot show.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum BlindSpot {
     /// The node lacks blocks that the wallet has seen.
     Behind { tip: Height, highest: Height },

@@ -55,14 +55,14 @@ fn a_receipt_decides_about_its_purpose() {
     };
     let (book, view) = (Book::default(), View::default());
     let wish = SendRequest { terms: paid.clone(), purpose: Some(purpose), ..SendRequest::default() };
-    let repeat = |receipts: &[Receipt]| book.review(&view).send(&wish, &Caller::default(), receipts);
+    let repeat = |receipts: &[Receipt]| book.review(&view).send(&wish, &[], &Caller::default(), receipts);
     let (settled, different) = (receipt(Status::Settled, &paid), receipt(Status::Settled, &other));
     assert_eq!(repeat(&[]), Ok(Step::Begin { conflicts_with: None }));
     assert_eq!(repeat(&[different.clone(), settled.clone()]), Ok(Step::Report(Box::new(settled.clone()))));
     assert!(matches!(repeat(&[different]), Err(OrderError::Different { .. })));
     assert!(matches!(repeat(&[receipt(Status::Cancelled, &paid)]), Err(OrderError::Ended { .. })));
     assert_eq!(
-        book.review(&view).send(&SendRequest { purpose: None, ..wish }, &Caller::default(), &[settled]),
+        book.review(&view).send(&SendRequest { purpose: None, ..wish }, &[], &Caller::default(), &[settled]),
         Ok(Step::Begin { conflicts_with: None }),
         "without the purpose it is a new payment"
     );
@@ -85,7 +85,7 @@ fn doubts_of_format_5_get_numbers_and_stay() {
 
     let caller = Caller { doubts: book.doubts(), ..Caller::default() };
     let send =
-        |terms| book.review(&View::default()).send(&SendRequest { terms, ..SendRequest::default() }, &caller, &[]);
+        |terms| book.review(&View::default()).send(&SendRequest { terms, ..SendRequest::default() }, &[], &caller, &[]);
     assert_eq!(send(open), Ok(Step::Sign(super::OrderId(2))));
     assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(super::OrderId(1))));
 }

@@ -355,7 +355,7 @@ impl Search {
         let mut wish = self.wish(bill);
         let review = process.book.review(&process.view);
 
-        let step = match review.send(&wish, &process.caller, &[]) {
+        let step = match review.send(&wish, &[], &process.caller, &[]) {
             // The question and the error both name the order, and both ways to go on.
             Err(OrderError::Ambiguous { order, .. }) if before.orders[&order] == bill => {
                 review.retry(order, &process.caller)

@@ -160,7 +160,7 @@ impl Search {
         let wish = SendRequest { terms: self.terms[bill].clone(), purpose: Some(purpose), ..SendRequest::default() };
         // The owner overrules every warning: the rule alone must prevent a second payment.
         let caller = Caller { pays_anyway: true, ..Caller::default() };
-        let command = match wallet.book.review(&wallet.view).send(&wish, &caller, &[]) {
+        let command = match wallet.book.review(&wallet.view).send(&wish, &[], &caller, &[]) {
             Ok(Step::Begin { conflicts_with }) => Command::Begin { wish, conflicts_with },
             Ok(Step::Sign(order)) => Command::Retry { order, wish },
             Ok(Step::Report(_)) | Err(_) => return,

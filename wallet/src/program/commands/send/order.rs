@@ -76,7 +76,7 @@ pub(super) fn find_order(session: &Session<'_>, instruction: &mut Instruction) -
     let coins = if named_coins.is_empty() { CoinChoice::ByWallet } else { CoinChoice::ByOwner };
 
     let archived = request.purpose.as_ref().map(|purpose| wallet.archived_receipts(Some(purpose))).transpose()?;
-    let mut step = review.send_coins(request, named_coins, &caller, &archived.unwrap_or_default());
+    let mut step = review.send(request, named_coins, &caller, &archived.unwrap_or_default());
 
     if let Some(twin) = step.as_ref().err().and_then(Twin::named_by).filter(|_| caller.can_be_asked) {
         notices.say(twin.description);

@@ -85,7 +85,7 @@ impl Search {
 
         for accepts in [true, false] {
             let process = Process { name: "corrected send".to_owned(), ..self.look(state, accepts, plain_send) };
-            if let Ok(step) = process.book.review(&process.view).send(&wish, &process.caller, &[]) {
+            if let Ok(step) = process.book.review(&process.view).send(&wish, &[], &process.caller, &[]) {
                 self.take_step(process, step, wish.clone(), 0);
             }
         }
