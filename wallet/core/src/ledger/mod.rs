@@ -20,11 +20,9 @@ pub use coins::{
     Balance, CoinError, CoinStatus, Details, EndReason, Ending, Entry, Net, OwnedCoin, Record, confirmations, readable,
     saturating_sum, spendable, spends, spends_any, sum,
 };
-#[doc(hidden)]
-pub use state::CountedImport;
 pub use state::{
-    ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row, Rows,
-    State, export_labels, import_labels,
+    ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, Import, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row,
+    Rows, State, export_labels, import_labels,
 };
 pub use upgrade::OldPayments;
 

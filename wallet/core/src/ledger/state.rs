@@ -434,6 +434,8 @@ pub struct Import {
     pub coins: usize,
     /// Lines that this wallet cannot use, with the reason.
     pub skipped: Vec<(usize, &'static str)>,
+    /// All skipped lines, also those that `skipped` does not list. Of a foreign text, it may count only the first.
+    pub skipped_count: usize,
 }
 
 pub fn export_labels(state: &State, prefix: &AddressPrefix) -> String {
@@ -461,37 +463,22 @@ pub fn export_labels(state: &State, prefix: &AddressPrefix) -> String {
 }
 
 /// Reads what another wallet has exported. A line that this wallet cannot use is skipped.
-pub fn import_labels(text: &str, params: &Params) -> Import {
-    CountedImport::read(text, params, usize::MAX).import
-}
+///
+/// The text may be a wrong file with millions of lines. So after `max_listed` skipped lines, those that are not even in
+/// the format are only counted.
+pub fn import_labels(text: &str, params: &Params, max_listed: usize) -> Import {
+    // Every record has this key. Without it, the first lines are enough to show that the text is foreign.
+    let max_lines = if text.contains("\"ref\"") { usize::MAX } else { max_listed };
 
-/// An [`Import`] of a text that may be a wrong file with millions of lines.
-#[doc(hidden)]
-#[non_exhaustive]
-pub struct CountedImport {
-    pub import: Import,
-    /// All skipped lines, also those that the import does not list. Of a foreign text, it may count only the first.
-    pub skipped: usize,
-}
-
-impl CountedImport {
-    /// After `max_listed` skipped lines, those that are not even in the format are only counted.
-    pub fn read(text: &str, params: &Params, max_listed: usize) -> CountedImport {
-        let mut import = Import::default();
-        let mut skipped = 0;
-
-        // Every record has this key. Without it, the first lines are enough to show that the text is foreign.
-        let max_lines = if text.contains("\"ref\"") { usize::MAX } else { max_listed };
-
-        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).take(max_lines) {
-            let Err(reason) = import.take(line, params) else { continue };
-            skipped += 1;
-            if skipped <= max_listed || reason != NOT_A_RECORD {
-                import.skipped.push((number, reason));
-            }
+    let mut import = Import::default();
+    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).take(max_lines) {
+        let Err(reason) = import.take(line, params) else { continue };
+        import.skipped_count += 1;
+        if import.skipped_count <= max_listed || reason != NOT_A_RECORD {
+            import.skipped.push((number, reason));
         }
-        CountedImport { import, skipped }
     }
+    import
 }
 
 impl Import {

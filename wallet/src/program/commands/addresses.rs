@@ -18,7 +18,7 @@ use tally_process::{shell, table};
 
 use super::{Printed, look};
 use crate::keys::{KeyPath, Keychain};
-use crate::ledger::{ChangeSet, CoinStatus, CountedImport, GAP_LIMIT, Label, export_labels};
+use crate::ledger::{ChangeSet, CoinStatus, GAP_LIMIT, Label, export_labels, import_labels};
 use crate::payments::history::relabel_addresses;
 use crate::payments::plan::PaymentError;
 use crate::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
@@ -357,7 +357,7 @@ fn import(context: &Context, file: &Path) -> Result<Printed> {
     let mut wallet = context.open()?;
     let text = formats::read_text_file(file, MAX_LABELS_BYTES)?;
 
-    let CountedImport { import: found, skipped, .. } = CountedImport::read(&text, &wallet.params, MAX_NAMED);
+    let found = import_labels(&text, &wallet.params, MAX_NAMED);
     if found.is_foreign() {
         let file = shell::word(file);
         let problem = format!(
@@ -377,6 +377,7 @@ fn import(context: &Context, file: &Path) -> Result<Printed> {
 
     let labels = found.labels;
     let coins = found.coins;
+    let skipped = found.skipped_count;
     let text = format!("Labels imported: {labels}. Coins frozen or released: {coins}. Lines skipped: {skipped}.");
     Ok(Printed::new(context, &Imported { labels, coins, skipped }, text))
 }

@@ -197,7 +197,7 @@ fn an_export_brings_everything_back() {
     assert_eq!(lines[1], format!(r#"{{"type":"addr","ref":"{address}","label":"the shop"}}"#));
     assert_eq!(lines[2], format!(r#"{{"type":"output","ref":"{TXID}:3","label":"deposit","spendable":false}}"#));
     assert_eq!(lines[3], format!(r#"{{"type":"output","ref":"{TXID}:4","spendable":false}}"#));
-    let found = import_labels(&text, &params);
+    let found = import_labels(&text, &params, usize::MAX);
     let mut other = State::default();
     other.apply(&found.changes);
     assert_eq!(other, state);
@@ -207,14 +207,14 @@ fn an_export_brings_everything_back() {
 #[test]
 fn lines_of_a_wrong_file_are_only_counted() {
     let table = "1,2\n".repeat(1_000);
-    let wrong = super::CountedImport::read(&table, &Params::devnet(), 3);
-    assert!(wrong.import.is_foreign());
-    assert_eq!(wrong.import.skipped.len(), 3);
+    let wrong = import_labels(&table, &Params::devnet(), 3);
+    assert!(wrong.is_foreign());
+    assert_eq!(wrong.skipped.len(), 3);
 
-    let with_record = super::CountedImport::read(&(table + r#"{"type":"xpub","ref":"x"}"#), &Params::devnet(), 3);
-    assert!(!with_record.import.is_foreign());
-    assert_eq!(with_record.skipped, 1_001);
-    assert_eq!(with_record.import.skipped.len(), 4);
+    let with_record = import_labels(&(table + r#"{"type":"xpub","ref":"x"}"#), &Params::devnet(), 3);
+    assert!(!with_record.is_foreign());
+    assert_eq!(with_record.skipped_count, 1_001);
+    assert_eq!(with_record.skipped.len(), 4);
 }
 
 #[test]
@@ -229,7 +229,7 @@ not JSON
 {{ "type": "output", "ref": "{TXID}:3", "spendable": true }}
 {{ "type": "tx", "ref": "{TXID}", "label": "" }}"#
     );
-    let found = import_labels(&text, &Params::devnet());
+    let found = import_labels(&text, &Params::devnet(), usize::MAX);
     let skipped: Vec<usize> = found.skipped.iter().map(|(line, _)| *line).collect();
     assert_eq!(skipped, [2, 4, 5, 7]);
     assert_eq!((found.labels, found.changed_labels, found.coins), (1, 1, 1));
@@ -245,7 +245,7 @@ fn a_missing_label_keeps_the_old_one() {
     let mut state = State::default();
     state.apply(&ChangeSet::label_coin(COIN, label("deposit")));
     let line = format!(r#"{{"type":"output","ref":"{TXID}:3","spendable":false}}"#);
-    state.apply(&import_labels(&line, &Params::devnet()).changes);
+    state.apply(&import_labels(&line, &Params::devnet(), usize::MAX).changes);
     assert_eq!(state.coin_labels[&COIN].as_str(), "deposit");
     assert!(state.frozen.contains(&COIN));
 }
@@ -253,7 +253,11 @@ fn a_missing_label_keeps_the_old_one() {
 #[test]
 fn spendable_may_be_a_text() {
     let import = |value: &str| {
-        import_labels(&format!(r#"{{"type":"output","ref":"{COIN}","spendable":"{value}"}}"#), &Params::devnet())
+        import_labels(
+            &format!(r#"{{"type":"output","ref":"{COIN}","spendable":"{value}"}}"#),
+            &Params::devnet(),
+            usize::MAX,
+        )
     };
     assert_eq!(import("false").changes, ChangeSet::freeze(COIN, true));
     assert_eq!(import("True").changes, ChangeSet::freeze(COIN, false));
