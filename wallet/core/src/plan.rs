@@ -15,8 +15,9 @@ mod replacement;
 mod signing;
 mod sizes;
 
+use tally_consensus::transaction::MAX_MEMO_SIZE;
 use tally_primitives::hash::LockHash;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, Output};
+use tally_primitives::transaction::{DUST_LIMIT, Output};
 use tally_primitives::units::{Amount, FeeRate};
 
 use crate::keys::KeysError;
@@ -29,7 +30,6 @@ pub use self::replacement::{ToBeat, plan_replacement};
 pub use self::signing::{OtherKeys, Signer};
 pub use self::sizes::{key_input, most_inputs, most_recipients, output_size, size_without_inputs};
 pub use crate::orders::{Recipient, SendAmount};
-pub use tally_consensus::transaction::MAX_MEMO_SIZE as MAX_MEMO_BYTES;
 
 /// Unconfirmed transactions that a payment speeds up: together they pay its fee rate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,9 +47,9 @@ impl Parents {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PaymentError {
-    #[error("{amount} TALLY is too little to send: nodes relay no output below {DUST} TALLY")]
+    #[error("{amount} TALLY is too little to send: nodes relay no output below {DUST_LIMIT} TALLY")]
     Dust { amount: Amount },
-    #[error("the memo has {size} bytes; at most {MAX_MEMO_BYTES} are allowed")]
+    #[error("the memo has {size} bytes; at most {MAX_MEMO_SIZE} are allowed")]
     MemoTooLong { size: usize },
     #[error("only one of several recipients can get max")]
     SeveralMax,

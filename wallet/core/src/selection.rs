@@ -9,13 +9,11 @@ mod fewest_coins;
 
 use std::cmp::Reverse;
 
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{DUST_LIMIT, MAX_RELAYED_SIZE, OutPoint};
 use tally_primitives::units::{Amount, FeeRate};
 
 use self::branch_and_bound::{Goal, Tolerance};
 use crate::ledger::saturating_sum;
-
-pub use tally_primitives::transaction::{DUST_LIMIT as DUST, MAX_RELAYED_SIZE as MAX_TRANSACTION_SIZE};
 
 /// The expected fee rate when a coin is spent later, like Bitcoin Core's `-consolidatefeerate`.
 pub const LONG_TERM_RATE: FeeRate = FeeRate::from_notches_per_byte(10);
@@ -49,7 +47,7 @@ pub struct Target {
 impl Target {
     /// The minimum change: more than dust, and more than it will cost to spend.
     fn good_change(&self) -> Amount {
-        DUST.max(self.long_term_rate.fee_for(self.change_input_size))
+        DUST_LIMIT.max(self.long_term_rate.fee_for(self.change_input_size))
     }
 
     /// How much a transaction of `size` bytes may leave to the fee instead of making change.
@@ -179,8 +177,8 @@ pub fn select_all(candidates: &[Candidate], target: &Target) -> Result<(Selectio
     let fee = target.rate.fee_for(size);
 
     let rest = sum_of(candidates, target, &chosen).checked_sub(fee).and_then(|rest| rest.checked_sub(target.amount));
-    let Some(rest) = rest.filter(|rest| *rest >= DUST) else {
-        let amount = target.amount.checked_add(DUST).unwrap_or(target.amount);
+    let Some(rest) = rest.filter(|rest| *rest >= DUST_LIMIT) else {
+        let amount = target.amount.checked_add(DUST_LIMIT).unwrap_or(target.amount);
         return Err(not_enough(candidates, &Target { amount, ..*target }));
     };
 
@@ -211,7 +209,7 @@ fn select_with_change(coins: &[Coin], target: &Target) -> Option<Vec<Coin>> {
         fewest_coins::draw(coins, needed, target.seed)
     };
 
-    leaving(target.good_change()).or_else(|| leaving(DUST))
+    leaving(target.good_change()).or_else(|| leaving(DUST_LIMIT))
 }
 
 fn cost_with_change(chosen: &[Coin], target: &Target) -> Millinotches {
@@ -231,12 +229,12 @@ fn select_without_change(coins: &[Coin], target: &Target, cost_to_beat: Millinot
 
     // A close fit may need more coins than a transaction has room for, while fewer coins with change would fit.
     let size = target.fixed_size + chosen.iter().map(|coin| coin.size).sum::<usize>();
-    (size <= MAX_TRANSACTION_SIZE).then_some(chosen)
+    (size <= MAX_RELAYED_SIZE).then_some(chosen)
 }
 
 /// Accepts every excess that is too small for a change output. If the search ends without an answer, all coins are spent.
 fn select_with_larger_excess(coins: &[Coin], target: &Target) -> Vec<Coin> {
-    let most = target.change_fee() + millinotches(DUST);
+    let most = target.change_fee() + millinotches(DUST_LIMIT);
     let tolerance = Tolerance { base: most, per_byte: 0, most };
     let goal = Goal { needed: target.needed(), tolerance, cost_to_beat: Millinotches::MAX };
 
@@ -260,7 +258,7 @@ fn split_fee_and_change(
     let fee_with_change = target.rate.fee_for(size_with_change);
     let change = left_over.checked_sub(fee_with_change).unwrap_or_default();
 
-    if excess > target.most_excess(size) && change >= DUST {
+    if excess > target.most_excess(size) && change >= DUST_LIMIT {
         Ok(Selection { chosen, fee: fee_with_change, change: Some(change), size: size_with_change })
     } else {
         Ok(Selection { chosen, fee: left_over, change: None, size })
@@ -268,16 +266,16 @@ fn split_fee_and_change(
 }
 
 fn check_size(candidates: &[Candidate], target: &Target, size: usize) -> Result<(), SelectionError> {
-    if size > MAX_TRANSACTION_SIZE {
+    if size > MAX_RELAYED_SIZE {
         let most = most_that_fits(candidates, target);
-        return Err(SelectionError::TooLarge { size, max: MAX_TRANSACTION_SIZE, most });
+        return Err(SelectionError::TooLarge { size, max: MAX_RELAYED_SIZE, most });
     }
     Ok(())
 }
 
 /// The largest amount that one transaction can pay, with the most valuable coins. It leaves room for a change output, which a smaller amount needs.
 fn most_that_fits(candidates: &[Candidate], target: &Target) -> Amount {
-    let Some(mut room) = MAX_TRANSACTION_SIZE.checked_sub(target.fixed_size + target.change_size) else {
+    let Some(mut room) = MAX_RELAYED_SIZE.checked_sub(target.fixed_size + target.change_size) else {
         return Amount::ZERO;
     };
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::keys::PublicKey;
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
 use super::{ContractError, ContractView, Setback, replacement_pays};
@@ -118,11 +118,11 @@ impl OpenChannel {
     /// The unsigned transaction that divides the coin between receiver and payer. What is left is the fee.
     fn division(&self, paid: Amount, rest: Amount) -> Result<PartialTransaction, ContractError> {
         let terms = &self.terms;
-        if paid < DUST {
+        if paid < DUST_LIMIT {
             return Err(ContractError::TooLittle { amount: paid });
         }
         let mut outputs = vec![Output { value: paid, lock: terms.payout }];
-        if rest >= DUST {
+        if rest >= DUST_LIMIT {
             outputs.push(Output { value: rest, lock: terms.change().hash() });
         }
         outputs.sort_by_key(|output| (output.value, output.lock));

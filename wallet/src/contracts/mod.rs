@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
 use crate::events::WalletEvent;
@@ -342,7 +342,7 @@ impl ContractView {
     /// coin that pays `amount`.
     pub fn to_take_back(&self, amount: Amount) -> Vec<PartialInput> {
         let is_worth_it = |coin: &&PartialInput| {
-            let least = self.market.fee_for(2 * largest_input(&coin.policy)).checked_add(DUST);
+            let least = self.market.fee_for(2 * largest_input(&coin.policy)).checked_add(DUST_LIMIT);
             coin.height.is_some() && least.is_some_and(|least| coin.spent.value >= least)
         };
         let mut coins: Vec<PartialInput> = self.unspent.iter().filter(is_worth_it).cloned().collect();
@@ -369,7 +369,7 @@ pub enum ContractError {
     Message(#[from] ArmourError),
     #[error("only the {who} can do that")]
     WrongSide { who: &'static str },
-    #[error("{amount} TALLY is too little: nodes relay no output below {DUST} TALLY")]
+    #[error("{amount} TALLY is too little: nodes relay no output below {DUST_LIMIT} TALLY")]
     TooLittle { amount: Amount },
     /// Names the file, because a swap has two wallets.
     #[error("the wallet {} is watch-only: it has no private keys and cannot sign", wallet.display())]

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash, PreimageHash, Txid};
 use tally_primitives::keys::PublicKey;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
-use tally_primitives::transaction::{DUST_LIMIT as DUST, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::taking::Deadline;
@@ -65,7 +65,7 @@ impl Offer {
     /// Refuses payments that no node relays. A partner who accepted nothing in return would still have to pay.
     pub fn check_amounts(&self) -> Result<(), ContractError> {
         match self.first.amount.min(self.second.amount) {
-            amount if amount < DUST => Err(ContractError::TooLittle { amount }),
+            amount if amount < DUST_LIMIT => Err(ContractError::TooLittle { amount }),
             _ => Ok(()),
         }
     }
@@ -295,7 +295,7 @@ pub fn next_step(state: &SwapState, give: &Chain, get: &Chain) -> SwapStep {
         }
     }
     // A payment of zero never counts.
-    let is_there = partners.amount >= DUST && get.view.funds(state.confirmations) >= partners.amount;
+    let is_there = partners.amount >= DUST_LIMIT && get.view.funds(state.confirmations) >= partners.amount;
     // Smaller coins are not this side's payment: anybody can send them.
     if give.view.payment(paid).is_none() {
         match give.view.setback {
@@ -339,7 +339,7 @@ pub fn claim_step(state: &SwapState, get: &Chain) -> Option<SwapStep> {
     // A responder knows the secret only because the partner has revealed it.
     let is_out = is_shown || state.claim.is_some() || state.role == Role::Responder;
     let may_show = state.funding.is_some()
-        && view.funds(state.confirmations) >= partners.amount.max(DUST)
+        && view.funds(state.confirmations) >= partners.amount.max(DUST_LIMIT)
         && claim_deadline(state, get).left >= get.margin;
     let is_within_reach = is_there || view.contested_payment(partners.amount).is_some();
     (is_within_reach && (is_out || may_show)).then_some(SwapStep::Claim(secret))

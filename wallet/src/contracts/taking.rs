@@ -9,7 +9,7 @@
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::Preimage;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::mempool::MempoolEntry;
 
@@ -141,7 +141,7 @@ impl OnlineWallet {
     /// Signs a payment of all coins to one lock with exactly this fee.
     pub fn sweep(&mut self, taking: &Taking, to: LockHash, fee: Amount) -> Result<Transaction> {
         let value = taking.value().checked_sub(fee).unwrap_or_default();
-        if value < DUST {
+        if value < DUST_LIMIT {
             return Err(PaymentError::FeeAboveAmount { fee, amount: taking.value() }.into());
         }
         let genesis = self.wallet.params.genesis_hash();
@@ -255,7 +255,7 @@ impl Stake {
 
     /// Half of the coins, or as much as leaves enough for an output. Paying more would make coming in time worthless.
     pub fn most(&self) -> Amount {
-        let rest = self.value.checked_sub(DUST).unwrap_or_default();
+        let rest = self.value.checked_sub(DUST_LIMIT).unwrap_or_default();
         rest.min(Amount::from_notches(self.value.to_notches() / 2))
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use tally_consensus::transaction::MAX_MEMO_SIZE as MAX_MEMO_BYTES;
+use tally_consensus::transaction::MAX_MEMO_SIZE;
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, PreimageHash, SigHash, Txid};
@@ -149,8 +149,8 @@ impl PartialTransaction {
         if self.inputs.is_empty() || self.outputs.is_empty() || outpoints.len() != self.inputs.len() {
             return invalid("it spends nothing, makes nothing, or spends a coin twice".to_owned());
         }
-        if self.memo.len() > MAX_MEMO_BYTES {
-            return invalid(format!("its memo has {} bytes, more than {MAX_MEMO_BYTES}", self.memo.len()));
+        if self.memo.len() > MAX_MEMO_SIZE {
+            return invalid(format!("its memo has {} bytes, more than {MAX_MEMO_SIZE}", self.memo.len()));
         }
         if self.outputs.iter().any(|output| output.value == Amount::ZERO) {
             return invalid("it makes a coin without value".to_owned());

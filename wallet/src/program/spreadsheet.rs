@@ -14,7 +14,7 @@ use tally_primitives::names::{Name, Names};
 use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::payment_request::PaymentRequest;
-use tally_primitives::transaction::DUST_LIMIT as DUST;
+use tally_primitives::transaction::DUST_LIMIT;
 use tally_process::shell;
 
 use super::recipients::Payee;
@@ -77,7 +77,7 @@ fn parse(text: &str, params: &Params, owners: &Owners, notices: &Notices) -> Res
         let has_max = || earlier.iter().any(|other| other.amount == SendAmount::Max);
         match amount {
             _ if request.amount.is_some_and(|asked| amount != SendAmount::Exactly(asked)) => Err(OTHER_AMOUNT.into()),
-            SendAmount::Exactly(amount) if amount < DUST => Err(PaymentError::Dust { amount }.to_string()),
+            SendAmount::Exactly(amount) if amount < DUST_LIMIT => Err(PaymentError::Dust { amount }.to_string()),
             SendAmount::Max if has_max() => Err(PaymentError::SeveralMax.to_string()),
             _ => Ok(Payee { address: request.address, amount, label, requested: request.amount }),
         }

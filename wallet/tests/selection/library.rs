@@ -8,9 +8,10 @@ use bdk_coin_select::{
     Target as TheirTarget, TargetFee, TargetOutputs,
 };
 use tally_primitives::random::Random;
+use tally_primitives::transaction::DUST_LIMIT;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_testing::rounds;
-use tally_wallet::payments::selection::{Candidate, DUST, Target, select};
+use tally_wallet::payments::selection::{Candidate, Target, select};
 
 use super::{INPUT, OUTPUT};
 
@@ -94,7 +95,7 @@ fn theirs(coins: &[Candidate], target: &Target) -> Option<Choice> {
         spend_weight: weight(target.change_input_size),
         n_outputs: 1,
     };
-    let change_policy = ChangePolicy::min_value(drain, DUST.to_notches());
+    let change_policy = ChangePolicy::min_value(drain, DUST_LIMIT.to_notches());
     let metric = LowestFee { target: their_target, long_term_feerate: rate(target.long_term_rate), change_policy };
     let mut selector = CoinSelector::new(&candidates);
     if selector.run_bnb(SameRule(metric), ROUNDS).is_err() {

@@ -4,8 +4,9 @@ mod library;
 mod payments;
 
 use proptest::prelude::*;
+use tally_primitives::transaction::DUST_LIMIT;
 use tally_primitives::units::{Amount, FeeRate};
-use tally_wallet::payments::selection::{Candidate, DUST, Selection, SelectionError, Target, select, select_all};
+use tally_wallet::payments::selection::{Candidate, Selection, SelectionError, Target, select, select_all};
 
 const INPUT: usize = 152;
 const OUTPUT: usize = 40;
@@ -59,14 +60,14 @@ fn check(candidates: &[Candidate], target: &Target, amount: Amount, selection: &
     assert!(selection.fee >= least, "the rate is paid at least");
     match selection.change {
         Some(change) => {
-            assert!(change >= DUST, "no dust");
+            assert!(change >= DUST_LIMIT, "no dust");
             assert_eq!(selection.fee, least, "with change the fee is exact");
         }
         None => {
             let surplus = selection.fee.checked_sub(least).expect("at least the rate");
             if surplus > FeeRate::from_notches_per_byte(1).fee_for(selection.size) {
                 // Without change, the rest is too small for an output.
-                let least_change = target.rate.fee_for(target.change_size).checked_add(DUST).unwrap();
+                let least_change = target.rate.fee_for(target.change_size).checked_add(DUST_LIMIT).unwrap();
                 assert!(left_of_all(candidates, target).unwrap() <= least_change, "{surplus} was given away");
             }
         }

@@ -1,11 +1,12 @@
 //! Builds a payment: [`crate::selection`] chooses the coins, and this file makes inputs, outputs and a fee of them.
 
+use tally_consensus::transaction::MAX_MEMO_SIZE;
 use tally_primitives::hash::LockHash;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, Output};
+use tally_primitives::transaction::{DUST_LIMIT, Output};
 use tally_primitives::units::Amount;
 
 use super::sizes::{output_size, size_without_inputs};
-use super::{MAX_MEMO_BYTES, Payment, PaymentError, Recipient, Request, SendAmount};
+use super::{Payment, PaymentError, Recipient, Request, SendAmount};
 use crate::ledger::{OwnedCoin, saturating_sum, sum};
 use crate::selection::{self, Candidate, LONG_TERM_RATE, SelectionError, Target};
 
@@ -28,14 +29,14 @@ pub fn plan(request: &Request, coins: &[OwnedCoin]) -> Result<Payment, PaymentEr
 
 /// Refuses a request that no coins can fulfil. Returns the sum for all recipients except a `max` one.
 fn check_request(request: &Request) -> Result<Amount, PaymentError> {
-    if request.memo.len() > MAX_MEMO_BYTES {
+    if request.memo.len() > MAX_MEMO_SIZE {
         return Err(PaymentError::MemoTooLong { size: request.memo.len() });
     }
 
     let mut exact_amounts = Vec::new();
     for recipient in &request.recipients {
         match recipient.amount {
-            SendAmount::Exactly(amount) if amount < DUST => return Err(PaymentError::Dust { amount }),
+            SendAmount::Exactly(amount) if amount < DUST_LIMIT => return Err(PaymentError::Dust { amount }),
             SendAmount::Exactly(amount) => exact_amounts.push(amount),
             SendAmount::Max => {}
         }

@@ -1,6 +1,6 @@
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::spending::SpendContext;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 
 use super::{
@@ -154,7 +154,7 @@ fn unconfirmed_change_is_used_only_where_it_must() {
 fn what_cannot_be_paid_is_refused() {
     let account = account();
     let coins = [coin(&account, 0, 10_000)];
-    let least = DUST.to_notches();
+    let least = DUST_LIMIT.to_notches();
     assert!(matches!(plan(&request(notches(least - 1)), &coins), Err(PaymentError::Dust { .. })));
     assert!(matches!(plan(&request(notches(0)), &coins), Err(PaymentError::Dust { .. })));
     plan(&request(notches(least)), &coins).unwrap();

@@ -11,7 +11,7 @@ use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::printable::one_line;
-use tally_primitives::transaction::{DUST_LIMIT as DUST, OutPoint};
+use tally_primitives::transaction::{DUST_LIMIT, OutPoint};
 use tally_primitives::units::{Amount, AmountParseError};
 use tally_process::terminal::{Size, has_unicode, is_capable};
 use tally_process::{shell, table};
@@ -138,7 +138,7 @@ struct ShownRequest {
 pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
     let amount = options.amount()?;
     // Nobody could pay that.
-    if let Some(amount) = amount.filter(|amount| *amount < DUST) {
+    if let Some(amount) = amount.filter(|amount| *amount < DUST_LIMIT) {
         return Err(PaymentError::Dust { amount }.into());
     }
     let (wallet, address) = match &options.address {

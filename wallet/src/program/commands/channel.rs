@@ -9,7 +9,7 @@ use serde_json::json;
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
-use tally_primitives::transaction::DUST_LIMIT as DUST;
+use tally_primitives::transaction::DUST_LIMIT;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
@@ -166,7 +166,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     let params = online.wallet.params.clone();
     let payout = context.address_in(&options.address, &params)?;
     check_free(&options.state)?;
-    if options.amount < DUST {
+    if options.amount < DUST_LIMIT {
         return Err(PaymentError::Dust { amount: options.amount }.into());
     }
     let blocks = options.lock.unwrap_or(usual_lock(&params, LOCK_SECONDS, LOCK_BLOCKS));
