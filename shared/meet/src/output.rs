@@ -40,7 +40,7 @@ pub struct Way {
     pub meeting_point: Option<SocketAddr>,
 }
 
-/// The words by which [`NoWay::is_routers_message`] knows [`NoWay::Routers`]. Released nodes have them too.
+/// The words by which [`NoWay::is_routers_message`] knows [`NoWay::Routers`].
 const ROUTERS_BLOCK: &str = "the routers let no packet through";
 
 /// Why a node cannot be called by its identity. A message names a cause only if the finder has seen evidence of it.

@@ -138,7 +138,7 @@ pub struct WalletFile {
     key: Option<FileKey>,
     pub keys: KeySource,
     state: State,
-    /// See [`WalletFile::current_address`]. [`State`] is a stable type, so it can get no further field.
+    /// See [`WalletFile::current_address`]. The file stores it beside the state.
     current_address: Option<u32>,
     /// The genesis of the network whose payments are in `state`. See [`WalletFile::enter`].
     network: Option<BlockHash>,

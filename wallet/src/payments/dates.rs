@@ -14,7 +14,7 @@ use crate::sources::Nodes;
 pub struct Dates(Option<Clocks>);
 
 impl Dates {
-    /// Converts nothing on other networks, in light mode, and beside an earlier version of the node.
+    /// Converts nothing on other networks, in light mode, and if the node does not report its clocks.
     pub fn ask(nodes: &mut Nodes, params: &Params) -> Dates {
         Dates(params.is_local_testnet().then(|| nodes.ask(Client::clocks).ok()).flatten())
     }

@@ -138,7 +138,7 @@ fn a_table_renames_no_earlier_payment() {
 
     pay();
     pay_table("May");
-    // Like a table of a released version, this payment has only the label of its address.
+    // Like a table of an earlier version, this payment has only the label of its address.
     pay();
     assert_eq!(json!(names(&home, "alice")), json!(["May", "May", null, null]));
 

@@ -14,7 +14,7 @@ use crate::contracts::terminal::Terminal;
 
 const PHRASE: &str = "legal winner thank year wave sausage worth useful legal winner thank yellow";
 
-/// `Käse-Café` as a Latin-1 terminal sends it, and what the released versions have made of that.
+/// `Käse-Café` as a Latin-1 terminal sends it, and what earlier versions have made of that.
 const IN_LATIN_1: &[u8] = b"K\xe4se-Caf\xe9\r";
 const DAMAGED: &str = "K\u{fffd}-Caf\u{fffd}";
 

@@ -413,7 +413,7 @@ fn only_an_address_without_a_name_warns_of_reuse() {
     assert!(!warns());
 }
 
-/// A released wallet wrote the file. Order 1 is finished. Order 2 is a `max` that has failed, and order 3 a `max` of the
+/// An earlier version wrote the file. Order 1 is finished. Order 2 is a `max` that has failed, and order 3 a `max` of the
 /// first coin, which a node has refused.
 #[test]
 fn orders_of_format_6_stay_within_their_coins() {

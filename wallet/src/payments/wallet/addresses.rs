@@ -78,8 +78,7 @@ impl Wallet {
     ///
     /// A payment gets the label of its address, so a labelled address must go to one payer only. The file stores the
     /// index, because the counts of paid and shown addresses cannot tell it once a later address is paid first. So two
-    /// copies of a wallet may show different addresses. The field is optional in version 7: an earlier program drops it
-    /// when it writes, which loses no coins or labels.
+    /// copies of a wallet may show different addresses.
     pub fn current_address(&mut self) -> Result<Address> {
         // If possible under the lock, so that no other process gives out the same one.
         let _lock = self.file.try_lock();
