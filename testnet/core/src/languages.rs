@@ -165,8 +165,5 @@ pub fn decimal(number: &str) -> Value {
     }
 }
 
-#[deprecated(note = "the type is `LocalizedMessage`")]
-pub type Said = LocalizedMessage;
-
 #[cfg(test)]
 mod tests;

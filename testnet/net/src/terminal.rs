@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 use tally_primitives::printable;
 use tally_process::log::{Log, dropped_lines};
-use tally_process::table::{self, Table};
+use tally_process::table;
 use tally_process::tally::commands_in;
 use tally_process::terminal::{self, has_colours, is_capable};
 use tally_process::{lines, signals, wrap};
@@ -100,12 +100,6 @@ pub fn written(result: io::Result<()>) -> Result<(), Error> {
         ErrorKind::BrokenPipe => Error::NobodyReads,
         _ => Error::file("write to", "standard output")(error),
     })
-}
-
-/// The lines of a table, with two spaces between the columns. Some are aligned to the right, as numbers are.
-#[deprecated(note = "use `tally_process::table::Table`")]
-pub fn aligned<R: AsRef<[String]>>(table: &[R], is_right: fn(usize) -> bool) -> Vec<String> {
-    Table::new(table).align_right(is_right).lines()
 }
 
 /// Minutes and seconds, such as `1:05`.

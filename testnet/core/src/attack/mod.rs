@@ -541,8 +541,5 @@ pub struct Eclipse {
     pub honest_blocks: u32,
 }
 
-#[deprecated(note = "the type is `AttackState`")]
-pub type Standing = AttackState;
-
 #[cfg(test)]
 mod tests;

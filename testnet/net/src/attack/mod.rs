@@ -29,7 +29,7 @@ mod nodes;
 mod outcome;
 mod payments;
 mod picture;
-pub mod race;
+mod race;
 mod reporter;
 mod screen;
 
@@ -128,10 +128,6 @@ fn report_early_end(
     }
     reported
 }
-
-#[expect(deprecated, reason = "released paths keep working")]
-pub use deprecated::{Make, OwnNetwork, Record};
-mod deprecated;
 
 #[cfg(test)]
 mod tests;

@@ -13,7 +13,6 @@ pub(crate) const STOP_FILE: &str = "up.lock.stop";
 
 /// What a running `up` says about itself. A killed one leaves this behind, so it counts only while the lock is held.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Holder {
     pub pid: u32,
     /// Where the directory was at the start.
@@ -40,7 +39,6 @@ impl Holder {
 /// Asks the [`Holder`] to stop, and says what happens afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum StopRequest {
     KeepChain,
     DeleteChain,

@@ -32,7 +32,6 @@ const LOOK: Duration = Duration::from_millis(20);
 
 /// The choices of [`Testnet::pay_with`].
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct PayOptions<'a> {
     /// The node that gets the transaction first. By default the payer's own.
     pub node: Option<&'a str>,

@@ -521,6 +521,3 @@ fn wait_for_agreement(honest: &Honest, context: &mut AttackContext<'_>) -> Resul
     }
     Ok(())
 }
-
-#[expect(deprecated, reason = "released paths keep working")]
-pub use super::deprecated::{Setting, run};
