@@ -253,7 +253,7 @@ impl Controls {
         let most = if self.rush_hour.is_on() { 1 } else { blocks };
         self.rush_hour.cap(name);
 
-        let outcome = self.net.generate_at_most(name, blocks, most)?;
+        let outcome = self.net.generate(name, blocks, most)?;
         if let Answer::Mined { hash, blocks, .. } = outcome.answer {
             self.hub.with(|model, _| model.ordered(hash, blocks));
         }
@@ -401,7 +401,7 @@ impl Controls {
     }
 
     fn pay(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
-        let answer = self.net.pay_with(from, to, amount, options).map_err(reword_fee_hint)?;
+        let answer = self.net.pay(from, to, amount, options).map_err(reword_fee_hint)?;
         if let Answer::Paid(payment) = &answer
             && let Ok(txid) = payment.txid.parse::<Txid>()
         {

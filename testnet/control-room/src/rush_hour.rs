@@ -18,7 +18,7 @@ use std::time::Duration;
 use serde_json::json;
 use tally_net::files::{Error, MINER};
 use tally_net::network::rules;
-use tally_net::testnet::Testnet;
+use tally_net::testnet::{PayOptions, Testnet};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -172,7 +172,8 @@ impl RushHour {
             mined += blocks;
 
             let active = new_crowd(node, &params)?;
-            match self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), Some(&node.name)) {
+            let options = PayOptions { node: Some(&node.name), ..PayOptions::default() };
+            match self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), options) {
                 Ok(_) => return Ok(ActiveCrowd { reward_blocks: mined, ..active }),
                 Err(error) if error.exit_code() == NOT_ENOUGH => {}
                 Err(error) => return Err(error),
@@ -186,7 +187,7 @@ impl RushHour {
     /// Asks again if the node returns with only a part of the blocks.
     fn mine(&self, node: &Node, mut missing: u32) -> Result<(), Error> {
         while missing > 0
-            && let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, missing)?
+            && let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, missing, missing)?.answer
         {
             self.hub.with(|model, _| model.ordered(hash, blocks));
             missing -= blocks;

@@ -53,13 +53,9 @@ fn remove_if_empty(layout: &Layout) {
     let _ = remove_empty_directory(layout.dir());
 }
 
-/// Stops the `up` that uses the directory, if there is one, and locks the directory.
-pub fn take_over(layout: &Layout) -> Result<FileLock, Error> {
-    take_over_to(layout, StopRequest::KeepChain)
-}
-
-/// The same, and tells that `up` what becomes of its chain.
-pub fn take_over_to(layout: &Layout, request: StopRequest) -> Result<FileLock, Error> {
+/// Stops the `up` that uses the directory, if there is one, and locks the directory. `request` tells that `up` what
+/// becomes of its chain.
+pub fn take_over(layout: &Layout, request: StopRequest) -> Result<FileLock, Error> {
     let end = Instant::now() + UP_LIMIT;
     let mut asked = None;
     loop {

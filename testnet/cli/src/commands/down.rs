@@ -5,9 +5,7 @@ use std::path::Path;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
-use tally_net::cleanup::{
-    added_wallets, clean_up, clean_up_to_delete, delete, delete_added, stop_nodes_in, take_over, take_over_to,
-};
+use tally_net::cleanup::{added_wallets, clean_up, clean_up_to_delete, delete, delete_added, stop_nodes_in, take_over};
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, FIRST_OWNERS, Layout};
 use tally_net::network::{self};
@@ -66,7 +64,7 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
 
     // An untrusted network can be stopped too, but its files are left alone.
     if let Err(error) = layout.check() {
-        let _lock = is_up.then(|| take_over(&layout)).transpose()?;
+        let _lock = is_up.then(|| take_over(&layout, StopRequest::KeepChain)).transpose()?;
         stop_nodes_in(layout.dir());
         require_ended(&layout)?;
         say(&one_line(&format!("note: {error}; other commands need --trust-dir")));
@@ -84,7 +82,7 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
 /// Returns the lock, or `None` if `up --delete` has removed the directory.
 fn stop(layout: &Layout, request: StopRequest) -> Result<Option<FileLock>, Error> {
     let clean_up = if request == StopRequest::DeleteNetwork { clean_up_to_delete } else { clean_up };
-    let stopped = take_over_to(layout, request).and_then(|lock| clean_up(layout).map(|_| lock));
+    let stopped = take_over(layout, request).and_then(|lock| clean_up(layout).map(|_| lock));
     if layout.dir().exists() { stopped.map(Some) } else { Ok(None) }
 }
 

@@ -92,7 +92,7 @@ fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) ->
     let wallet = Wallet::of(&programs.wallet, layout, name);
     let is_made_here = !layout.wallet(name).exists();
     let address = match is_made_here {
-        true => wallet.create_with(Seed::of_network(layout))?,
+        true => wallet.create(Seed::of_network(layout))?,
         false => wallet.by_way_of(&state.nodes, 0).address()?,
     };
     Ok(Added { address, given: Amount::ZERO, is_made_here })
@@ -133,7 +133,7 @@ fn give(
     let mut last_asked = MINER;
     for from in [MINER, PEOPLE[0], PEOPLE[1]] {
         let wallet = Wallet::of(&programs.wallet, layout, from);
-        match wallet.by_way_of_home(&state.nodes).send(&to, &amount) {
+        match wallet.by_way_of_home(&state.nodes).send(&to, &amount, None, None) {
             Ok(sent) => {
                 if sent.may_be_sent() {
                     say(

@@ -4,7 +4,7 @@
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_class::bridge;
-use tally_net::cleanup::{added_wallets, clean_up, delete_added, delete_nodes, take_over_to};
+use tally_net::cleanup::{added_wallets, clean_up, delete_added, delete_nodes, take_over};
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{self, Error, FIRST_OWNERS, Layout};
 use tally_net::network::seed::Seed;
@@ -54,7 +54,7 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
         require_keys_of(seed, &layout, &programs.wallet)?;
     }
 
-    let lock = take_over_to(&layout, StopRequest::DeleteChain)?;
+    let lock = take_over(&layout, StopRequest::DeleteChain)?;
     clean_up(&layout)?;
     let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
     let spacing_seconds = params.spacing_seconds;

@@ -127,7 +127,7 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         bob: address(2),
         miner: address(3),
     };
-    let supervisor = Supervisor::start(&layout, vec![]).expect("nothing to start");
+    let supervisor = Supervisor::start(&layout, vec![], None).expect("nothing to start");
     let net = Arc::new(Testnet::around(supervisor, programs, settings, 1));
     let hub = Hub::new(setup, |_| Auth::None);
     let controls = Arc::new(Controls {

@@ -353,7 +353,7 @@ impl Attacker {
         let settings = Settings::of_existing(net)?;
         let mining = Some(Mining { address: settings.alice, limit: 0.0 });
         let plan = Plan { index_engine: settings.index_engine, mining, ..Plan::new(name, &programs.node) };
-        let mut supervisor = Supervisor::start_named(layout, vec![plan], 1.0, Some(MINER_NAME))?;
+        let mut supervisor = Supervisor::start(layout, vec![plan], Some(MINER_NAME))?;
 
         let node = wait_until_ready(&mut supervisor, interrupts)?;
         let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;

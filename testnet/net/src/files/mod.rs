@@ -185,10 +185,6 @@ impl Layout {
     }
 
     /// The name of something in the directory that is not its lock, not clutter, and not allowed.
-    pub fn find_other_file(&self, is_allowed: fn(&str) -> bool) -> Result<Option<String>, Error> {
-        self.find_file_except(&is_allowed)
-    }
-
     pub(crate) fn find_file_except(&self, is_allowed: &dyn Fn(&str) -> bool) -> Result<Option<String>, Error> {
         let entries = files::list_directory(&self.dir).map_err(Error::file("read", &self.dir))?;
         for entry in entries {
@@ -436,11 +432,6 @@ impl Layout {
     /// An attack holds this lock while all miners should pause.
     pub(crate) fn pause_lock(&self) -> PathBuf {
         self.attackers_dir().join("pause.lock")
-    }
-
-    /// Attacks of older versions have left this file behind.
-    pub fn miner_log(&self) -> PathBuf {
-        self.dir.join("miner.log")
     }
 
     /// The output of an attack that was started in the control room.

@@ -121,11 +121,11 @@ fn a_directory_with_clutter_counts_as_empty() {
     for name in [".DS_Store", "._alice.wallet", "Thumbs.db", "desktop.ini", "network.toml~"] {
         std::fs::write(dir.path().join(name), "x").expect("written");
     }
-    assert_eq!(layout.find_other_file(|_| false).expect("readable"), None);
+    assert_eq!(layout.find_file_except(&|_| false).expect("readable"), None);
 
     std::fs::write(dir.path().join("thesis.tex"), "x").expect("written");
     assert_eq!(layout.names().expect("readable"), ["thesis.tex"]);
-    assert_eq!(layout.find_other_file(|_| false).expect("readable").as_deref(), Some("thesis.tex"));
+    assert_eq!(layout.find_file_except(&|_| false).expect("readable").as_deref(), Some("thesis.tex"));
 }
 
 /// `testnet person` and `testnet up` both write the names, for example.

@@ -84,7 +84,7 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     let seed = Seed::of(&params);
     let [alice, bob, miner] = thread::scope(|scope| {
         // At the same time, because each waits for the disk.
-        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create_with(seed));
+        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create(seed));
         FIRST_OWNERS.map(create).map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
     });
     let (alice, bob, miner) = (alice?, bob?, miner?);

@@ -124,19 +124,14 @@ impl<'a> Wallet<'a> {
         Wallet { nodes: vec!["--rpc".to_owned(), NOBODY.to_owned(), "--cookie".to_owned(), cookie], ..self }
     }
 
-    /// Makes a wallet without a passphrase, and returns its first address.
-    pub fn create(&self) -> Result<Address, Error> {
-        let created = self.ask(&["create", "--no-passphrase", "--json"]);
-        created.map(|WithAddress { address }| address).map_err(Error::without_code)
-    }
-
-    /// The same, but on a seeded network the keys follow from the seed and the owner's name.
-    #[doc(hidden)]
-    pub fn create_with(&self, seed: Option<Seed>) -> Result<Address, Error> {
-        match seed {
-            Some(seed) => self.restore(&seed.words(self.person)?).map_err(Error::without_code),
-            None => self.create(),
-        }
+    /// Makes a wallet without a passphrase, and returns its first address. With a seed, the keys follow from it and
+    /// from the owner's name.
+    pub fn create(&self, seed: Option<Seed>) -> Result<Address, Error> {
+        let created = match seed {
+            Some(seed) => self.restore(&seed.words(self.person)?),
+            None => self.ask(&["create", "--no-passphrase", "--json"]).map(|WithAddress { address }| address),
+        };
+        created.map_err(Error::without_code)
     }
 
     /// Makes a wallet from a recovery phrase, without asking a node. Returns its first address.
@@ -200,11 +195,7 @@ impl<'a> Wallet<'a> {
     }
 
     /// Pays, also if an equal payment is in doubt: each click is a payment of its own.
-    pub fn send(&self, to: &str, amount: &str) -> Result<Payment, Error> {
-        self.send_with_fee(to, amount, None, None)
-    }
-
-    pub(crate) fn send_with_fee(
+    pub fn send(
         &self,
         to: &str,
         amount: &str,

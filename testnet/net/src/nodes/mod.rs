@@ -155,23 +155,10 @@ impl Node {
 }
 
 impl Supervisor {
-    /// Starts all nodes. If one cannot be started, those before it are stopped again.
-    pub fn start(layout: &Layout, plans: Vec<Plan>) -> Result<Supervisor, Error> {
-        Supervisor::start_at_speed(layout, plans, 1.0)
-    }
-
-    /// The same with miners that work at a share of their hash rates.
-    pub fn start_at_speed(layout: &Layout, plans: Vec<Plan>, speed: f64) -> Result<Supervisor, Error> {
-        Supervisor::start_named(layout, plans, speed, None)
-    }
-
-    pub(crate) fn start_named(
-        layout: &Layout,
-        plans: Vec<Plan>,
-        speed: f64,
-        miner_name: Option<&'static str>,
-    ) -> Result<Supervisor, Error> {
-        let mut supervisor = Supervisor::new(layout, speed, miner_name);
+    /// Starts all nodes. If one cannot be started, those before it are stopped again. `miner_name` goes into all
+    /// coinbases, in place of each node's own name.
+    pub fn start(layout: &Layout, plans: Vec<Plan>, miner_name: Option<&'static str>) -> Result<Supervisor, Error> {
+        let mut supervisor = Supervisor::new(layout, 1.0, miner_name);
         for plan in plans {
             restore_checkpoint(layout, &plan.name)?;
             layout.check_node_settings(&plan.name, false)?;

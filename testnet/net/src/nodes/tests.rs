@@ -61,7 +61,7 @@ impl Fixture {
     }
 
     fn start(&self, count: usize) -> Driven {
-        let supervisor = Supervisor::start(&self.layout, self.plans(count)).expect("started");
+        let supervisor = Supervisor::start(&self.layout, self.plans(count), None).expect("started");
         Driven { supervisor, ahead: Duration::ZERO }
     }
 
@@ -213,7 +213,7 @@ fn no_node_dials_over_a_cut_link() {
     let mut plans = fixture.plans(3);
     plans[2].dials = vec![0, 1];
     let mut supervisor =
-        Driven { supervisor: Supervisor::start(&fixture.layout, plans).expect("started"), ahead: Duration::ZERO };
+        Driven { supervisor: Supervisor::start(&fixture.layout, plans, None).expect("started"), ahead: Duration::ZERO };
     all_ready(&mut supervisor, 3);
     let link = Link { from: 2, to: 1 };
     assert_eq!(supervisor.set_cut(&[link], true), [link]);
@@ -315,7 +315,7 @@ fn a_missing_program_stops_the_whole_start() {
     let fixture = fixture(GOOD);
     let mut plans = fixture.plans(2);
     plans[1].program = std::path::PathBuf::from("/nonexistent/node").into();
-    let error = Supervisor::start(&fixture.layout, plans).expect_err("missing");
+    let error = Supervisor::start(&fixture.layout, plans, None).expect_err("missing");
     assert!(error.to_string().starts_with("cannot start /nonexistent/node: "), "{error}");
     assert!(our_processes(&fixture.layout).is_empty(), "the first node was left running");
 }

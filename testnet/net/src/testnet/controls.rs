@@ -30,7 +30,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(10);
 
 const LOOK: Duration = Duration::from_millis(20);
 
-/// The choices of [`Testnet::pay_with`].
+/// The choices of [`Testnet::pay`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PayOptions<'a> {
     /// The node that gets the transaction first. By default the payer's own.
@@ -89,11 +89,7 @@ impl Testnet {
         client.set_mining_limit(limit).map(drop).inspect_err(|_| self.supervisor().note_missed_limit(node))
     }
 
-    pub fn pay(&self, from: &str, to: &str, amount: &str, node: Option<&str>) -> Result<Answer, Error> {
-        self.pay_with(from, to, amount, PayOptions { node, ..PayOptions::default() })
-    }
-
-    pub fn pay_with(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
+    pub fn pay(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
         let sent = self.send(from, to, amount, options)?;
         Ok(Answer::Paid(Payment { obstacles: self.obstacles(), ..sent }))
     }
@@ -121,7 +117,7 @@ impl Testnet {
         }
         let address = receiver.map_or_else(|| to.to_owned(), |person| person.address.to_string());
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, from).by_way_of(&nodes, first);
-        wallet.send_with_fee(&address, amount, options.fee_rate, options.confirm_within)
+        wallet.send(&address, amount, options.fee_rate, options.confirm_within)
     }
 
     /// A person's wallet, which asks their home node first.

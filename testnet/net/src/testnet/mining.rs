@@ -58,17 +58,12 @@ pub(super) struct UnfinishedMining {
 }
 
 impl Testnet {
-    /// Mines blocks until there are enough or [`MANY_BLOCKS_LIMIT`] is over.
+    /// Mines the `wanted` blocks, but stops after `most` of them, or when [`MANY_BLOCKS_LIMIT`] is over. The caller
+    /// then asks for the rest.
     ///
     /// First it waits for the blocks and payments that are on their way to the node. It returns when the nodes that it
     /// can reach have the last block. It does not wait across slow links, or longer than a second without progress.
-    pub fn generate(&self, name: &str, blocks: u32) -> Result<Answer, Error> {
-        Ok(self.generate_at_most(name, blocks, blocks)?.answer)
-    }
-
-    /// The same for a caller that must ask again after `most` of the `wanted` blocks.
-    #[doc(hidden)]
-    pub fn generate_at_most(&self, name: &str, wanted: u32, most: u32) -> Result<Outcome, Error> {
+    pub fn generate(&self, name: &str, wanted: u32, most: u32) -> Result<Outcome, Error> {
         let (index, node) = self.node(name)?;
         let client = self.client(&node)?;
         let mut neighbours = self.continued(index, wanted).unwrap_or_else(|| self.catch_up(index));

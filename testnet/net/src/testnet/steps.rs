@@ -65,7 +65,7 @@ impl Testnet {
     pub fn mine_on(&self, node: &str, blocks: u32) -> Result<(), Error> {
         let mut blocks_left = blocks;
         while blocks_left > 0
-            && let Answer::Mined { blocks: mined, .. } = self.generate(node, blocks_left)?
+            && let Answer::Mined { blocks: mined, .. } = self.generate(node, blocks_left, blocks_left)?.answer
         {
             blocks_left -= mined;
         }

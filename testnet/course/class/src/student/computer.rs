@@ -129,7 +129,8 @@ impl StudentDir {
             return Ok(Address::new(params.address_prefix.clone(), address.lock));
         }
         let wallet = Wallet::of(&self.programs.wallet, &self.layout, OWNER);
-        let address = if self.layout.wallet(OWNER).exists() { wallet.offline().address()? } else { wallet.create()? };
+        let address =
+            if self.layout.wallet(OWNER).exists() { wallet.offline().address()? } else { wallet.create(None)? };
         self.seat.address = Some(address.clone());
         self.save()?;
         Ok(address)

@@ -94,7 +94,7 @@ fn a_contract_cannot_replace_files_of_the_network() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = Layout::create(Some(dir.path())).expect("made");
     let own = [net.settings(), net.state(), net.control(), net.room(), net.class(), net.attack(), net.pace()];
-    let others = [net.lock_file(), net.token_key(), net.entrance(), net.saved(), net.miner_log(), net.network_file()];
+    let others = [net.lock_file(), net.token_key(), net.entrance(), net.saved(), net.attack_log(), net.network_file()];
     let names = own.iter().chain(&others).map(|path| path.file_name().and_then(|name| name.to_str()).expect("text"));
     for name in names.chain(["State.JSON", "state.json.", "bob.wallet.toml", "carol.person.json", ".hidden", "a/b", ""])
     {

@@ -32,7 +32,7 @@ fn a_new_wallet_has_an_address() {
     let address = tally_primitives::address::Address::new(prefix, lock);
     let program =
         fixture.program(&format!(r#"echo "$arguments" > "$file"; echo '{{"address":"{address}","words":[]}}'"#));
-    assert_eq!(Wallet::of(&program, &fixture.layout, "alice").create().expect("made"), address);
+    assert_eq!(Wallet::of(&program, &fixture.layout, "alice").create(None).expect("made"), address);
     let arguments = std::fs::read_to_string(fixture.layout.wallet("alice")).expect("written");
     let dir = fixture.layout.dir().display();
     assert_eq!(
@@ -47,13 +47,13 @@ fn a_new_wallet_has_an_address() {
 fn refusals_and_broken_answers_are_reported() {
     let fixture = fixture();
     let program = fixture.program("echo 'error: the file exists' >&2; echo 'hint: x' >&2; exit 1");
-    let error = Wallet::of(&program, &fixture.layout, "bob").create().expect_err("refused");
+    let error = Wallet::of(&program, &fixture.layout, "bob").create(None).expect_err("refused");
     assert_eq!((error.to_string().as_str(), error.hint().as_deref()), ("the file exists", Some("x")));
     let program = fixture.program("echo hello");
-    let error = Wallet::of(&program, &fixture.layout, "bob").create().expect_err("no JSON");
+    let error = Wallet::of(&program, &fixture.layout, "bob").create(None).expect_err("no JSON");
     assert!(error.to_string().contains("`wallet create`: cannot read its answer: "), "{error}");
     let missing = Program::from(fixture.layout.dir().join("missing"));
-    assert!(matches!(Wallet::of(&missing, &fixture.layout, "bob").create(), Err(Error::Start { .. })));
+    assert!(matches!(Wallet::of(&missing, &fixture.layout, "bob").create(None), Err(Error::Start { .. })));
 }
 
 #[test]
@@ -97,7 +97,8 @@ fn each_wallet_asks_another_node_first() {
 #[test]
 fn a_payment_without_an_answer_is_no_failure() {
     let fixture = fixture();
-    let send = |script: &str| Wallet::of(&fixture.program(script), &fixture.layout, "alice").send("bob", "1");
+    let send =
+        |script: &str| Wallet::of(&fixture.program(script), &fixture.layout, "alice").send("bob", "1", None, None);
     let sent = send(r#"echo '{"txid":"ab","answer":"unknown"}'; echo 'error: it may have been sent' >&2; exit 5"#);
     assert!(sent.expect("the wallet sends it again").may_be_sent());
     let refused = send("echo 'error: no node answers' >&2; exit 5").expect_err("nothing was sent");

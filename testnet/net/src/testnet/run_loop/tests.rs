@@ -66,7 +66,7 @@ fn network_without_nodes(dir: &Path) -> Testnet {
     };
 
     let layout = Layout::create(Some(dir)).unwrap();
-    let supervisor = Supervisor::start(&layout, Vec::new()).unwrap();
+    let supervisor = Supervisor::start(&layout, Vec::new(), None).unwrap();
     Testnet::around(supervisor, Programs::within(&dir.join("tally")), settings, 1)
 }
 
