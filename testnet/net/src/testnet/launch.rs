@@ -48,6 +48,7 @@ pub struct Options {
     pub hashrate: Option<u64>,
     pub made_for: Option<u64>,
     pub spacing: Option<u32>,
+    pub seed: Option<Seed>,
     pub base_port: Option<u16>,
     pub old_rules: Option<u8>,
     pub index_engine: Option<IndexEngine>,
@@ -86,24 +87,11 @@ impl Testnet {
         Testnet::launch_in(claim, programs, options, interrupts, note)
     }
 
-    /// The same in a directory that the caller has taken.
+    /// Starts the processes in a directory that the caller has claimed. `note` receives remarks for the user.
     pub fn launch_in(
         claim: Claim,
         programs: Programs,
-        options: Options,
-        interrupts: &Interrupts,
-        note: &mut dyn FnMut(&str),
-    ) -> Result<Testnet, Error> {
-        Testnet::launch_with_seed(claim, programs, options, None, interrupts, note)
-    }
-
-    /// The same with `--seed`. [`Options`] is stable, so it can get no field for that.
-    #[doc(hidden)]
-    pub fn launch_with_seed(
-        claim: Claim,
-        programs: Programs,
         mut options: Options,
-        seed: Option<Seed>,
         interrupts: &Interrupts,
         note: &mut dyn FnMut(&str),
     ) -> Result<Testnet, Error> {
@@ -115,7 +103,7 @@ impl Testnet {
         }
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
-        let prepared = open_network(&layout, &programs, &options, seed, note).and_then(|settings| {
+        let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
             // A saved network may have seeds.
             layout.check()?;
             rules::save_old(&layout)?;
@@ -221,20 +209,19 @@ fn open_network(
     layout: &Layout,
     programs: &Programs,
     options: &Options,
-    seed: Option<Seed>,
     note: &mut dyn FnMut(&str),
 ) -> Result<Settings, Error> {
     let Some(mut settings) = Settings::load(layout)? else {
         undo_first_start(layout)?;
         network::refuse_all_but_wallets(layout)?;
-        if seed.is_some() {
+        if options.seed.is_some() {
             remove_earlier_people(layout)?;
         }
         // A directory with half a network would be refused next time.
-        return create(layout, programs, options, seed).inspect_err(|_| drop(delete(layout)));
+        return create(layout, programs, options).inspect_err(|_| drop(delete(layout)));
     };
     let params = rules::load(layout)?;
-    check_seed(layout, &params, options, seed)?;
+    check_seed(layout, &params, options)?;
     // A damaged file is reported before anything starts.
     people::added(layout)?;
     if let Some(spacing) = options.spacing.filter(|spacing| *spacing != params.spacing_seconds) {
@@ -261,13 +248,13 @@ fn open_network(
 }
 
 /// Fails if the options do not fit the seed of an existing network.
-fn check_seed(layout: &Layout, params: &Params, options: &Options, wanted: Option<Seed>) -> Result<(), Error> {
+fn check_seed(layout: &Layout, params: &Params, options: &Options) -> Result<(), Error> {
     let own = Seed::of(params);
     if own.is_some() && options.is_class {
         let error = Error::bad("--class: this network has a seed, so every student would know Alice's keys");
         return Err(error.with_hint("choose another --dir for the class"));
     }
-    let Some(wanted) = wanted.filter(|wanted| Some(*wanted) != own) else { return Ok(()) };
+    let Some(wanted) = options.seed.filter(|wanted| Some(*wanted) != own) else { return Ok(()) };
 
     let has = own.map_or_else(|| "no seed".to_owned(), |own| format!("the seed {own}"));
     if let Some(file) = &options.from {
@@ -294,8 +281,8 @@ fn advice_to_delete(layout: &Layout, what: &str) -> String {
     format!("choose another --dir, or delete {what}: `testnet down --delete --yes --dir {}`", shell::word(layout.dir()))
 }
 
-fn create(layout: &Layout, programs: &Programs, options: &Options, seed: Option<Seed>) -> Result<Settings, Error> {
-    let (usual_rate, usual_spacing) = match seed {
+fn create(layout: &Layout, programs: &Programs, options: &Options) -> Result<Settings, Error> {
+    let (usual_rate, usual_spacing) = match options.seed {
         Some(_) => (seed::HASHRATE, DEFAULT_SPACING),
         None if options.is_class => (CLASS_HASHRATE, CLASS_SPACING),
         None => (DEFAULT_HASHRATE, DEFAULT_SPACING),
@@ -303,7 +290,7 @@ fn create(layout: &Layout, programs: &Programs, options: &Options, seed: Option<
     let hashrate = options.hashrate.unwrap_or(usual_rate);
     let made_for_hashrate = options.made_for.unwrap_or(if hashrate == 0 { usual_rate } else { hashrate });
     let mut params = rules::fresh(made_for_hashrate, options.spacing.unwrap_or(usual_spacing))?;
-    if let Some(seed) = seed {
+    if let Some(seed) = options.seed {
         params = seed.apply(params);
     }
     let size = NetworkSize { nodes: options.nodes.unwrap_or(DEFAULT_NODES), hashrate, made_for_hashrate };

@@ -181,6 +181,7 @@ impl UpArgs {
             hashrate: self.hashrate,
             made_for: self.made_for,
             spacing: self.spacing,
+            seed: self.seed.map(Seed),
             base_port: self.base_port,
             old_rules: self.old_rules,
             index_engine: self.index_engine,
@@ -212,9 +213,7 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
         output.say(&note);
     }
 
-    let seed = args.seed.map(Seed);
-    let net =
-        Testnet::launch_with_seed(claim, programs, args.options(), seed, &interrupts, &mut |note| output.say(note))?;
+    let net = Testnet::launch_in(claim, programs, args.options(), &interrupts, &mut |note| output.say(note))?;
     if let Some(seed) = Seed::of_network(&layout) {
         output.say(&format!("note: everybody knows the keys of seed {seed}, so use these wallets nowhere else"));
     }
