@@ -83,11 +83,17 @@ impl Controls {
         Ok(Outcome { answer, warning: earlier_warning.or(warning).or(later_warning) })
     }
 
+    #[expect(clippy::too_many_lines, reason = "a table with one arm for each control")]
     fn dispatch(&self, action: &Action) -> Result<Outcome, Error> {
         let answer = match action {
             Action::Mine { node, blocks } => return self.mine(node, blocks.unwrap_or(1)),
-            Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
-                self.pay(from, to, amount, pay_options(action))
+            Action::Pay { from, to, amount, node, fee_rate, confirm_within } => {
+                let options = PayOptions {
+                    node: node.as_deref(),
+                    fee_rate: fee_rate.as_deref(),
+                    confirm_within: *confirm_within,
+                };
+                self.pay(from, to, amount, options)
             }
             Action::Bump { from, txid } => self.bumper.bump(&self.net, from, txid),
             Action::Limit { node, rate } => self.limit(node, *rate),
@@ -448,18 +454,6 @@ fn ends_relay(action: &Action) -> bool {
 fn begins_relay(action: &Action) -> bool {
     let starts_node = matches!(action, Action::Start { .. } | Action::Restart { .. } | Action::Upgrade { .. });
     starts_node || matches!(action, Action::Heal { .. } | Action::Slow { .. })
-}
-
-fn pay_options(action: &Action) -> PayOptions<'_> {
-    let mut options = PayOptions::default();
-    if let Action::Pay { node, .. } | Action::PayWithFee { node, .. } = action {
-        options.node = node.as_deref();
-    }
-    if let Action::PayWithFee { fee_rate, confirm_within, .. } = action {
-        options.fee_rate = fee_rate.as_deref();
-        options.confirm_within = *confirm_within;
-    }
-    options
 }
 
 /// The wallet's hint for a very high fee names an option that only the wallet has.

@@ -39,6 +39,7 @@ pub enum Action<Who = String> {
         blocks: Option<u32>,
     },
     /// Pays from a wallet.
+    #[serde(alias = "pay_with_fee")]
     Pay {
         from: Who,
         /// The owner of a wallet, or an address.
@@ -46,14 +47,6 @@ pub enum Action<Who = String> {
         /// In TALLY.
         amount: String,
         /// The node that gets the payment first. By default the payer's own.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        node: Option<Who>,
-    },
-    /// The same as [`Action::Pay`], whose fields are fixed: users of the simulator construct it.
-    PayWithFee {
-        from: Who,
-        to: Who,
-        amount: String,
         #[serde(skip_serializing_if = "Option::is_none")]
         node: Option<Who>,
         /// In notches a byte.
@@ -222,10 +215,8 @@ impl Action {
         let (key, values) = match self {
             Action::Mine { node, .. } => ("done.mine", json!({ "node": node, "blocks": mined(answer) })),
             Action::MineWrong { node } => ("done.mine-wrong", json!({ "node": node, "blocks": mined(answer) })),
-            Action::Pay { .. } | Action::PayWithFee { .. } | Action::Bump { .. } if is_in_doubt => {
-                ("done.unknown", Value::Null)
-            }
-            Action::Pay { from, to, amount, .. } | Action::PayWithFee { from, to, amount, .. } => {
+            Action::Pay { .. } | Action::Bump { .. } if is_in_doubt => ("done.unknown", Value::Null),
+            Action::Pay { from, to, amount, .. } => {
                 ("done.pay", json!({ "from": from, "to": ShortId::ADDRESS.of(to.trim()), "amount": in_tally(amount) }))
             }
             Action::Bump { from, .. } => ("done.bump", json!({ "from": from })),

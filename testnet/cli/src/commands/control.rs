@@ -30,7 +30,7 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
     layout.require_running()?;
     let answer = requests::ask(&layout, action);
-    if let Action::Pay { from, .. } | Action::PayWithFee { from, .. } = action
+    if let Action::Pay { from, .. } = action
         && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST
     {
         let nodes = State::load(&layout).ok().flatten().unwrap_or_default().nodes;

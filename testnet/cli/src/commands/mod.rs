@@ -360,11 +360,8 @@ pub fn run(args: Args) -> Result<(), Error> {
         Command::Rpc(args) => return rpc::run(&args),
         Command::Crowd(args) => return crowd::run(&args),
         Command::Mine(args) => return control::mine(&args),
-        Command::Pay { amount, from, to, fee_rate: fee_rate @ Some(_), common } => {
-            (Action::PayWithFee { from, to, amount, node: None, fee_rate, confirm_within: None }, common)
-        }
-        Command::Pay { amount, from, to, fee_rate: None, common } => {
-            (Action::Pay { from, to, amount, node: None }, common)
+        Command::Pay { amount, from, to, fee_rate, common } => {
+            (Action::Pay { from, to, amount, node: None, fee_rate, confirm_within: None }, common)
         }
         Command::Limit { node, rate, common } => (Action::Limit { node, rate: rate as f64 }, common),
         Command::Speed { factor, common } => (Action::Speed { factor }, common),

@@ -191,6 +191,16 @@ fn refusals_name_the_cause() {
 }
 
 #[test]
+fn a_payment_cannot_choose_its_fee() {
+    let mut page = small();
+    for (field, value) in [("fee_rate", json!("2.5")), ("confirm_within", json!(1))] {
+        let control = json!({ "action": "pay", "from": "alice", "to": "bob", "amount": "1", field: value });
+        let answer = page.try_ask(&json!({ "control": control }));
+        assert_eq!(answer["error"], "a simulated network does not have this control", "{field}");
+    }
+}
+
+#[test]
 fn a_node_shows_what_it_knows() {
     let mut page = small();
     page.run(60_000);

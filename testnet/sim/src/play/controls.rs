@@ -32,7 +32,7 @@ impl Play {
             Action::Share { node, share } => changed(mining.set_share(world, node, share)),
             Action::Speed { factor } => changed(mining.set_speed(world, percent(factor))),
 
-            Action::Pay { from, to, ref amount, node } => {
+            Action::Pay { from, to, ref amount, node, fee_rate: None, confirm_within: None } => {
                 people.pay(world, &Order::new(from, to, read_amount(amount)?), node)
             }
 

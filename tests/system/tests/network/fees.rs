@@ -83,7 +83,7 @@ fn pay_more_keeps_a_payment_at_another_node() {
     net.control(&["partition", "node-1"]);
 
     let [from, to, amount, node] = ["alice", "bob", "2", "node-2"].map(str::to_owned);
-    let pay = Action::PayWithFee { from, to, amount, node: Some(node), fee_rate: None, confirm_within: None };
+    let pay = Action::Pay { from, to, amount, node: Some(node), fee_rate: None, confirm_within: None };
     let Answer::Paid(child) = access::ask(&net.layout, &pay).unwrap() else { panic!("it is not a payment") };
 
     let refusal = format!("{:?}", bump(&net, "alice", &parent).unwrap_err());
@@ -98,7 +98,7 @@ fn a_bad_fee_pays_nothing() {
     let pay = |rate: &str, confirm_within| {
         let [from, to, amount] = ["alice", "bob", "1"].map(str::to_owned);
         let fee_rate = Some(rate.to_owned());
-        access::ask(&net.layout, &Action::PayWithFee { from, to, amount, node: None, fee_rate, confirm_within })
+        access::ask(&net.layout, &Action::Pay { from, to, amount, node: None, fee_rate, confirm_within })
     };
 
     assert_refused(pay("--again", None), "is not a fee rate");

@@ -3,13 +3,13 @@
 use tally_node_core::input::Random;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
 
-use super::{act, play, small, wait};
+use super::{act, payment, play, small, wait};
 
 /// An eventful minute and a half.
 fn eventful() -> Story {
     let actions = vec![
         (3_000, Action::Mine { node: 2, blocks: None }),
-        (3_000, Action::Pay { from: 0, to: 1, amount: "5".into(), node: None }),
+        (3_000, payment(0, 1, "5", None)),
         (9_500, Action::Partition { side: vec![0, 1, 2] }),
         (20_000, Action::Share { node: 4, share: 500 }),
         (21_001, Action::Kill { node: 5 }),
@@ -91,10 +91,11 @@ fn a_refused_action_changes_nothing() {
     wait(&mut quiet, 20);
     let refused = [
         Action::Mine { node: 6, blocks: None },
-        Action::Pay { from: 0, to: 1, amount: "100000".into(), node: None },
-        Action::Pay { from: 0, to: 1, amount: "0.00000001".into(), node: None },
-        Action::Pay { from: 0, to: 9, amount: "1".into(), node: None },
-        Action::Pay { from: 0, to: 1, amount: "1".into(), node: Some(77) },
+        payment(0, 1, "100000", None),
+        payment(0, 1, "0.00000001", None),
+        payment(0, 9, "1", None),
+        payment(0, 1, "1", Some(77)),
+        Action::Pay { from: 0, to: 1, amount: "1".into(), node: None, fee_rate: None, confirm_within: Some(1) },
         Action::Share { node: 0, share: 10_001 },
         Action::Speed { factor: 10.01 },
         Action::Cut { a: 0, b: 2 },

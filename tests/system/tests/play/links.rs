@@ -5,6 +5,8 @@ use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
 
+use super::payment;
+
 /// Draws an action that a world of ten nodes and four people could have.
 fn random_action(random: &mut Random) -> Action {
     let node = random.index(10);
@@ -18,6 +20,8 @@ fn random_action(random: &mut Random) -> Action {
             to: random.index(5),
             amount: Amount::from_notches(random.between(1, most)).short(),
             node: random.chance(1, 2).then_some(node),
+            fee_rate: None,
+            confirm_within: None,
         },
         2 => Action::Share { node, share: 10 * percent },
         3 => Action::Speed { factor: f64::from(percent) / 100.0 },
@@ -82,7 +86,7 @@ fn three_hundred_actions_fit_into_a_link() {
 fn few_actions_can_be_read() {
     let actions = vec![
         (12_500, Action::Mine { node: 2, blocks: None }),
-        (20_000, Action::Pay { from: 0, to: 4, amount: "12.5".into(), node: Some(0) }),
+        (20_000, payment(0, 4, "12.5", Some(0))),
         (20_001, Action::Partition { side: vec![0, 1, 2, 7] }),
     ];
     let shares = [&[100; 9][..], &[500]].concat();

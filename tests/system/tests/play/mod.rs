@@ -28,6 +28,10 @@ fn act(play: &mut Play, action: Action) {
     play.act(action).unwrap_or_else(|refusal| panic!("{text}: {refusal}"));
 }
 
+fn payment(from: usize, to: usize, amount: &str, node: Option<usize>) -> Action {
+    Action::Pay { from, to, amount: amount.to_owned(), node, fee_rate: None, confirm_within: None }
+}
+
 /// Stops all miners, and waits until every block has reached every node.
 fn settle(play: &mut Play) {
     act(play, Action::Speed { factor: 0.0 });

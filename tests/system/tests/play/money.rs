@@ -4,7 +4,7 @@ use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Done, Play, Settings};
 use tally_sim::world::news::What;
 
-use super::{act, agree, play, settle, small, wait};
+use super::{act, agree, payment, play, settle, small, wait};
 
 fn balances(play: &Play) -> Vec<u64> {
     let balance = |person| play.balance(person).expect("all homes run").to_notches();
@@ -40,8 +40,7 @@ fn a_payment_arrives_with_a_block() {
     act(&mut play, Action::Speed { factor: 0.0 });
     let before = balances(&play);
     let amount = Amount::from_tally(150).expect("it fits");
-    let Ok(Done::Paid { txid, fee }) = play.act(Action::Pay { from: 0, to: 1, amount: amount.short(), node: None })
-    else {
+    let Ok(Done::Paid { txid, fee }) = play.act(payment(0, 1, &amount.short(), None)) else {
         panic!("Alice has 1,000 TALLY");
     };
     wait(&mut play, 3);
@@ -63,9 +62,9 @@ fn change_can_be_spent_at_once() {
     // Each payment needs the change of the one before.
     for _ in 0..9 {
         let amount = Amount::from_tally(105).expect("it fits");
-        act(&mut play, Action::Pay { from: 0, to: 1, amount: amount.short(), node: None });
+        act(&mut play, payment(0, 1, &amount.short(), None));
     }
-    let refusal = play.act(Action::Pay { from: 0, to: 1, amount: "105".into(), node: None });
+    let refusal = play.act(payment(0, 1, "105", None));
     let refusal = refusal.expect_err("she has less").to_string();
     assert!(refusal.ends_with("to spend, and needs 105.00000000"), "{refusal}");
 }
@@ -76,9 +75,8 @@ fn nobody_pays_by_a_node_that_is_down() {
     let home = play.people()[1].home;
     act(&mut play, Action::Kill { node: home });
     let amount = Amount::ONE_TALLY;
-    let refusal =
-        play.act(Action::Pay { from: 1, to: 0, amount: amount.short(), node: None }).expect_err("the home is down");
+    let refusal = play.act(payment(1, 0, &amount.short(), None)).expect_err("the home is down");
     assert_eq!(refusal.to_string(), format!("node-{} is down", home + 1));
     assert_eq!(play.balance(1), None);
-    act(&mut play, Action::Pay { from: 1, to: 0, amount: amount.short(), node: Some(0) });
+    act(&mut play, payment(1, 0, &amount.short(), Some(0)));
 }

@@ -10,9 +10,9 @@ import { asSentence, language, refusal, say, told } from "../common/words.js";
 /** Real networks lack these controls. */
 const SIMULATED = ["share", "selfish", "stop_selfish", "eclipse", "end_eclipse"];
 /** Simulated networks lack these. */
-const REAL = ["crowd", "pay_with_fee", "bump"];
+const REAL = ["crowd", "bump"];
 /** A wallet carries these out. */
-const PAYING = ["pay", "pay_with_fee", "bump"];
+const PAYING = ["pay", "bump"];
 /**
  * A wallet says in English why it does not pay. Its exit code says enough in other languages. @type {Record<number,
  * import("../common/words.js").Key>}
@@ -54,7 +54,7 @@ export class Controls {
                 to: to.trim(),
                 amount: amountToPay(data.get("amount")),
                 ...(node ? { node } : {}),
-                ...(data.has("fee_rate") ? { action: "pay_with_fee", ...chosenFee() } : {}),
+                ...(data.has("fee_rate") ? chosenFee() : {}),
             };
         });
         this.form("partition", () => ({ side: this.links.side() }));
@@ -94,14 +94,13 @@ export class Controls {
         for (const answer of document.querySelectorAll("output.answer")) reply(answer, "", "");
     }
 
-    /** The form sends the control of its name, unless `body` returns another `action`. */
+    /** The form sends the control of its name. */
     form(name, body) {
         const form = /** @type {HTMLFormElement} */ (byId(name));
         onSubmit(form, async () => {
             const answer = byId(`${name}-answer`);
             try {
-                const { action = name, ...fields } = body(new FormData(form));
-                await this.send(action, fields, answer);
+                await this.send(name, body(new FormData(form)), answer);
             } catch (error) {
                 reply(answer, error.message, "bad");
             }
