@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use tally_process::files::{FileLock, is_held, remove_empty_directory};
-use tally_process::system::{End, replace_file, resume};
+use tally_process::system::{End, replace_file, resume, signal};
 use tally_process::testnet::NODE_LOCK_FILE;
 
 use crate::files::holder::{Holder, StopRequest};
@@ -14,7 +14,7 @@ use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
 use crate::network::saved::replacement;
 use crate::network::{self, people, rules, wallets};
-use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended, signal};
+use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended};
 
 /// How long an `up` may take to stop. It gives its nodes ten seconds.
 const UP_LIMIT: Duration = Duration::from_secs(20);

@@ -12,7 +12,7 @@ use serde_json::Value;
 use tally_launch::relay::RelayProcess;
 use tally_net::files::Layout;
 use tally_net::network::State;
-use tally_net::nodes::processes::{End, signal};
+use tally_process::system::{End, signal};
 use tally_rpc::client::{Auth, Client};
 use tally_testing::isolated;
 

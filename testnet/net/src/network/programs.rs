@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::{env, fs, io};
 
 use tally_launch::cargo_layout::profile_directory;
+use tally_launch::without_settings;
 use tally_process::shell;
 use tally_process::tally::{self, PROGRAMS, TALLY};
 use tally_process::threads;
@@ -18,8 +19,6 @@ use tally_process::threads;
 use crate::files::copy::Version;
 use crate::files::{self, Error};
 use kept::Kept;
-
-pub use tally_launch::without_settings;
 
 /// When Cargo runs a test or an example, it adds the directory of the programs to the library path. On Windows, that is
 /// the `PATH`.

@@ -19,7 +19,7 @@ use tally_launch::NodeProcess;
 use tally_primitives::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::files::is_held;
-use tally_process::system::{End, ending_signal};
+use tally_process::system::{End, ending_signal, signal};
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology::Link;
 
@@ -34,7 +34,7 @@ pub use links::{Health, Watch, client, client_with, missing, patient_client, raw
 pub use plan::{Mining, Plan, Ports};
 #[doc(hidden)]
 pub use processes::require_ended;
-pub use processes::{end_attackers, end_child, end_ours, our_processes, signal};
+pub use processes::{end_attackers, end_child, end_ours, our_processes};
 
 /// How long a node may take to close its store before it is killed.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
@@ -735,7 +735,7 @@ impl Process {
     /// Sends a signal. A child keeps its process id until we have asked how it ended, so the signal cannot reach a
     /// stranger. A process that we only found may have ended; then `ended` reports it.
     fn signal(&self, end: End) {
-        processes::signal(self.pid(), end);
+        signal(self.pid(), end);
     }
 
     /// How the process ended; `None` while it runs.

@@ -5,15 +5,13 @@ use std::path::Path;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
-use tally_process::system::{CommandLine, command_lines};
+use tally_process::system::{CommandLine, End, command_lines, signal};
 use tally_rpc::client::Auth;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::topology;
 
 use super::client_with;
 use crate::files::{Error, Layout};
-
-pub use tally_process::system::{End, signal};
 
 /// A killed process is gone within this time, unless it waits for a disk that hangs.
 const KILL_LIMIT: Duration = Duration::from_secs(10);

@@ -5,8 +5,9 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use tally_net::files::Layout;
-use tally_net::nodes::processes::{End, our_processes, signal};
+use tally_net::nodes::our_processes;
 use tally_primitives::hash::BlockHash;
+use tally_process::system::{End, signal};
 use tally_room::access::ControlFile;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
 use tally_testing::isolated;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use tally_net::nodes::processes::{End, signal};
+use tally_process::system::{End, signal};
 use tally_system::network::{Net, client, nodes, outcome, testnet, until};
 
 fn pid(node: &Value) -> Option<u32> {

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_net::nodes::processes::{End, signal};
+use tally_process::system::{End, signal};
 use tally_system::network::{Net, nodes, until};
 
 /// Connects as a miner without an address. Returns the first half of the coinbase in its first job.

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
-use tally_net::nodes::processes::{End, signal};
+use tally_process::system::{End, signal};
 use tally_system::network::{Background, Net, nodes, testnet, until};
 
 /// Watches the first node of a network, only with its address and password.

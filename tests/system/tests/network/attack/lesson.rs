@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::Stdio;
 
-use tally_net::nodes::processes::{End, signal};
+use tally_process::system::{End, signal};
 use tally_system::network::{Background, programs, until};
 use tally_system::require;
 use tally_testing::isolated;

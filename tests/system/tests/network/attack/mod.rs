@@ -12,9 +12,10 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use tally_consensus::subsidy::subsidy;
-use tally_net::nodes::processes::{End, our_processes, signal};
+use tally_net::nodes::our_processes;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
+use tally_process::system::{End, signal};
 use tally_rpc::client::Client;
 use tally_system::network::{Net, nodes, outcome, testnet, until};
 use tally_testnet_core::attack::bill::rewards;

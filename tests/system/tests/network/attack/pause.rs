@@ -7,7 +7,7 @@ use serde_json::json;
 use tally_net::files::Layout;
 use tally_net::network::{Settings, State};
 use tally_net::nodes::patient_client;
-use tally_net::nodes::processes::End;
+use tally_process::system::End;
 use tally_room::access;
 use tally_rpc::client::{Auth, Client};
 use tally_system::network::{Net, PATIENCE, outcome, testnet, until};
