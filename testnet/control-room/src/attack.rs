@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tally_launch::until;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Clock, Programs};
-use tally_net::nodes::{end_attackers, end_child};
+use tally_net::nodes::{end_child, end_ours};
 use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
 use tally_process::threads;
@@ -288,7 +288,7 @@ fn clear_killed(layout: &Layout) {
         return;
     };
     remove_unfinished(layout);
-    end_attackers(&attackers, NODE_LIMIT);
+    end_ours(&attackers, NODE_LIMIT);
 }
 
 fn remove_unfinished(layout: &Layout) {

@@ -21,7 +21,7 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint};
 use tally_primitives::units::Height;
 use tally_primitives::{encode, printable};
 use tally_rpc::auth;
-use tally_rpc::chain::{BlockTransactions, ChainTip, ChainTipStatus, DeploymentInfo, HeaderInfo};
+use tally_rpc::chain::{BlockTransactions, ChainTip, ChainTipStatus, HeaderInfo};
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::events::{EVENT_METHOD, Event, Topic};
 use tally_rpc::mempool::MempoolEntry;
@@ -347,19 +347,10 @@ impl<'a> Session<'a> {
             limit: miner.as_ref().map(|miner| miner.limit.unwrap_or(miner.hashespersec)),
             hashrate: miner.map_or(0.0, |miner| miner.hashespersec.round()),
             guests: guests(&peers),
-            deployments: self.deployments()?,
+            deployments: self.client.deployments()?.deployments,
         };
         self.observer.hub.set_warnings(self.observer.index, chain.warnings);
         self.update(|model, _| model.report(self.observer.index, &report))
-    }
-
-    /// Released versions do not know the method, and no new rules.
-    fn deployments(&self) -> Result<BTreeMap<String, DeploymentInfo>, Over> {
-        match self.client.deployments() {
-            Ok(info) => Ok(info.deployments),
-            Err(ClientError::Rpc(_)) => Ok(BTreeMap::new()),
-            Err(_) => Err(Over),
-        }
     }
 
     /// Reads the missing blocks of all branches. Blocks below a known tip may be missing too, if the thread that should

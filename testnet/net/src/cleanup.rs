@@ -14,7 +14,7 @@ use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
 use crate::network::saved::replacement;
 use crate::network::{self, people, rules, wallets};
-use crate::nodes::{end_attackers, end_ours, remove_traces, require_ended};
+use crate::nodes::{end_ours, remove_traces, require_ended};
 
 /// How long an `up` may take to stop. It gives its nodes ten seconds.
 const UP_LIMIT: Duration = Duration::from_secs(20);
@@ -96,7 +96,7 @@ pub fn stop_nodes_in(dir: &Path) -> usize {
 
     let attackers = layout.attackers_dir();
     if let Some(attackers) = Layout::unopened(&attackers).filter(|_| !attackers.is_symlink()) {
-        end_attackers(&attackers, NODE_LIMIT);
+        end_ours(&attackers, NODE_LIMIT);
     }
     end_ours(&layout, NODE_LIMIT).len()
 }
@@ -139,7 +139,7 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
     let attackers = layout.attackers_dir();
     if attackers.is_dir() && !attackers.is_symlink() {
         let attackers = Layout::open(Some(&attackers))?;
-        end_attackers(&attackers, NODE_LIMIT);
+        end_ours(&attackers, NODE_LIMIT);
         require_ended(&attackers)?;
         if network::refuse_strangers(&attackers).is_ok() {
             fs::remove_dir_all(attackers.dir()).map_err(Error::file("remove", attackers.dir()))?;

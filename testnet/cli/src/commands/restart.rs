@@ -55,10 +55,6 @@ pub fn run(args: &RestartArgs) -> Result<(), Error> {
 
     let text = match answer {
         Answer::Switched { own_program, dropped, .. } => describe(node, own_program, dropped, &current_state(&layout)),
-        _ if program.is_some() => {
-            let error = Error::other("an earlier version runs this network, and cannot start your program");
-            return Err(error.with_hint("stop it with `testnet down`, and start it again"));
-        }
         _ => in_words(&action, &answer),
     };
     print_done(common.json, &action.reply(&answer), || text)

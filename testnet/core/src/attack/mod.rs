@@ -150,8 +150,8 @@ pub struct Verdict {
     /// Seconds from the payment to the end of the race.
     pub seconds: f64,
     pub probability_by_theory: f64,
-    /// What each side gained or lost. The record of an older version has none.
-    pub bill: Option<Bill>,
+    /// What each side gained or lost.
+    pub bill: Bill,
     /// How rare this result is, if it was unlikely; or that the attacker did not have the planned share.
     #[serde(rename = "luck_said")]
     pub luck: Option<LocalizedMessage>,
@@ -445,7 +445,7 @@ impl AttackState {
             attacker_blocks: self.attacker_blocks,
             seconds,
             probability_by_theory: self.probability_by_theory,
-            bill: Some(bill),
+            bill,
             luck: other_share.or(luck),
             advice: Some(lessons::advice(self.terms.share)),
         };

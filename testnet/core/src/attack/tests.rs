@@ -163,7 +163,7 @@ fn the_race_begins_with_the_payment_in_a_block() {
 /// The bill of an attack that ends with the chains as they are, if the reward of 50 TALLY halves this often.
 fn bill_of(mut attack: AttackState, replaced: Option<u32>, halving_interval: u32) -> Bill {
     let params = Params { subsidy: Amount::from_tally(50).unwrap(), halving_interval, ..Params::devnet() };
-    attack.conclude("node-1", replaced, 1.0, &params).bill.expect("a bill")
+    attack.conclude("node-1", replaced, 1.0, &params).bill
 }
 
 /// The gains of Alice, Bob and the honest miners, in TALLY.

@@ -23,7 +23,7 @@ use tally_testnet_core::topology;
 use crate::files::copy::copy_chain;
 use crate::files::{ATTACKER, Error, Layout, PEOPLE};
 use crate::network::{self, NodeState, Programs, Settings, State};
-use crate::nodes::{Mining, Plan, Supervisor, end_attackers, links, patient_client, raw_block, require_ended};
+use crate::nodes::{Mining, Plan, Supervisor, end_ours, links, patient_client, raw_block, require_ended};
 use crate::terminal::Interrupts;
 use crate::testnet::progress::{Starting, Wait};
 
@@ -332,7 +332,7 @@ impl Attacker {
         report: Report<'_>,
     ) -> Result<Attacker, Error> {
         let layout = &dir.layout;
-        end_attackers(layout, STOP_LIMIT);
+        end_ours(layout, STOP_LIMIT);
         require_ended(layout)?;
         let name = topology::node_name(0);
         let data = layout.node_dir(&name);

@@ -37,7 +37,7 @@ pub(super) fn draw_race(now: &AttackState, colours: Colours, columns: usize) -> 
 pub(super) fn draw_report(now: &AttackState, verdict: &Verdict, columns: usize) -> Vec<String> {
     let mut lines = draw_race(now, Colours::default(), columns);
     lines.push(String::new());
-    lines.extend(verdict.bill.iter().flat_map(draw_bill));
+    lines.extend(draw_bill(&verdict.bill));
     lines.extend(draw_lessons(now, verdict));
     lines
 }
@@ -61,7 +61,7 @@ pub(super) fn draw_last_screen(now: &AttackState, verdict: &Verdict, colours: Co
     let mut lines = draw_chains(now, &both, colours, columns);
     lines.push(String::new());
     lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
-    lines.extend(verdict.bill.iter().flat_map(draw_bill));
+    lines.extend(draw_bill(&verdict.bill));
 
     let result =
         if verdict.double_spent { Some(SUCCESS.to_owned()) } else { now.story.last().map(LocalizedMessage::to_string) };

@@ -7,7 +7,7 @@ use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms, Verdict};
+use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms};
 
 use super::nodes::{NamedNode, longest_disconnected};
 use super::{AttackReporter, Outcome, Pace, Series, picture};
@@ -15,18 +15,11 @@ use crate::files::{Error, Layout};
 use crate::terminal::Colours;
 
 fn outcome(terms: Terms, double_spent: bool) -> Outcome {
-    let verdict = Verdict {
-        double_spent,
-        confirmations_seen: 3,
-        reorg_depth: 3,
-        honest_blocks: 3,
-        attacker_blocks: 4,
-        seconds: 1.5,
-        probability_by_theory: probability(&terms),
-        bill: None,
-        luck: None,
-        advice: None,
-    };
+    let mut now = race(Phase::Publishing, 3, 4);
+    now.terms = terms;
+    now.probability_by_theory = probability(&terms);
+    let verdict = now.conclude("node-1", double_spent.then_some(3), 1.5, &Params::devnet());
+
     let txid = |byte| Txid::from_bytes([byte; 32]);
     Outcome {
         verdict,

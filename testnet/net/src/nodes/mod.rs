@@ -34,7 +34,7 @@ pub use links::{Health, Watch, client, client_with, missing, patient_client, raw
 pub use plan::{Mining, Plan, Ports};
 #[doc(hidden)]
 pub use processes::require_ended;
-pub use processes::{end_attackers, end_child, end_ours, our_processes};
+pub use processes::{end_child, end_ours, our_processes};
 
 /// How long a node may take to close its store before it is killed.
 const STOP_LIMIT: Duration = Duration::from_secs(10);

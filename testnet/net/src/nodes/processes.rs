@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use tally_process::system::{CommandLine, End, command_lines, signal};
 use tally_rpc::client::Auth;
 use tally_rpc::node_file::NodeFile;
-use tally_testnet_core::topology;
 
 use super::client_with;
 use crate::files::{Error, Layout};
@@ -107,30 +106,18 @@ pub fn end_child(child: &mut Child, limit: Duration) {
     }
 }
 
-/// Ends an attacker's node. In older versions her miner is a process too, with the node's cookie file on its command
-/// line.
-pub fn end_attackers(attackers: &Layout, limit: Duration) {
-    let cookie = attackers.cookie(&topology::node_name(0));
-    for CommandLine { pid, words } in command_lines() {
-        if path_behind("--cookie", &words).is_some_and(|path| Path::new(&path) == cookie) {
-            signal(pid, End::Ask);
-        }
-    }
-    end_ours(attackers, limit);
-}
-
 /// The name of the node, if this is the command line of a node in `dir`.
 fn node_of(dir: &Path, words: &[String]) -> Option<String> {
-    let path = path_behind("--data-dir", words)?;
+    let path = data_dir_in(words)?;
     let name = Path::new(&path).strip_prefix(dir).ok()?.to_str()?;
     let number = name.strip_prefix("node-")?;
     number.bytes().all(|byte| byte.is_ascii_digit()).then(|| name.to_owned())
 }
 
-/// The path behind an option. Some systems only know the whole command line, and so a path with spaces is several
+/// The path behind `--data-dir`. Some systems only know the whole command line, and so a path with spaces is several
 /// words.
-fn path_behind(option: &str, words: &[String]) -> Option<String> {
-    let behind = words.iter().skip_while(|word| *word != option).skip(1);
+fn data_dir_in(words: &[String]) -> Option<String> {
+    let behind = words.iter().skip_while(|word| *word != "--data-dir").skip(1);
     let is_end = |word: &&str| word.is_empty() || word.starts_with("--");
     let path: Vec<&str> = behind.map(String::as_str).take_while(|word| !is_end(word)).collect();
     (!path.is_empty()).then(|| path.join(" "))

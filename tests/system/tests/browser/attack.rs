@@ -1,9 +1,11 @@
 //! What the page shows of an attack. `network/attack/` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
+use tally_primitives::params::Params;
 use tally_process::system::End;
 use tally_room::access;
 use tally_system::sight::{SIZES, everything_is_in_sight};
+use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 
 use super::room::RoomPage;
@@ -51,10 +53,8 @@ fn the_page_shows_each_phase() {
         assert_eq!(room.browser.count("main script"), 0);
     }
     let mut done = story("done", 2, 2, 3);
-    done["verdict"] = json!({
-        "double_spent": true, "confirmations_seen": 2, "reorg_depth": 2, "honest_blocks": 2, "attacker_blocks": 3,
-        "seconds": 12.5, "probability_by_theory": 1.0,
-    });
+    let mut race: AttackState = serde_json::from_value(story("publishing", 2, 2, 3)).expect("a record");
+    done["verdict"] = json!(race.conclude("node-1", Some(2), 12.5, &Params::devnet()));
     write(&room, &done);
     room.sees("the verdict", || room.browser.eval("document.getElementById('verdict').hidden") == false);
     let verdict = &room.browser.texts("#verdict")[0];

@@ -20,12 +20,7 @@ export function drawBill(box, verdict) {
     if (!bill) return;
 
     const items = [item("Alice", bill.alice), item("Bob", bill.bob), item(say("bill.miners"), bill.honest_miners)];
-    // The remarks of an older version lack the number of Alice's blocks.
-    const stakes = bill.remarks_said.map((said) => ({
-        ...said,
-        values: { n: verdict.attacker_blocks, ...said.values },
-    }));
-    const remarks = [...stakes, verdict.luck_said].map((said) => told("", said));
+    const remarks = [...bill.remarks_said, verdict.luck_said].map((said) => told("", said));
 
     box.replaceChildren(
         html("p", { class: "faint" }, say("bill.title")),
