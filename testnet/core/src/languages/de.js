@@ -522,7 +522,7 @@ export const de = {
     "class.relay-full": "Das Relais hat ein Handy abgewiesen, weil es keinen Platz hat. Wer es betreibt, kann mit --phones mehr erlauben.",
     "class.long-chain": "Die Kette ist zu lang für Handys: Der Beitritt dauert lange, und der Speicher kann knapp werden. Beginne mit „testnet reset“ eine neue Kette, und öffne die Klasse wieder.",
     "class.slow-relay": "Das Relais kommt nicht nach, deshalb verspäten sich Blöcke und Zahlungen. Vielleicht ist seine --rate zu niedrig oder die Verbindung dorthin zu langsam.",
-    "class.too-long": "Handys können nicht mitmachen, weil die Netzdatei oder die Frage für das Relais zu lang ist. Aktualisiere das Relais oder starte ein Netz mit weniger Leuten.",
+    "class.too-long": "Handys können nicht mitmachen, weil die Netzdatei für das Relais zu lang ist. Starte ein Netz mit weniger Leuten.",
     "class.overload": "Ein Handy hat mehr gesendet, als sein Nachbar lesen konnte. Das Kabel zwischen ihnen wurde entfernt, und beide bleiben in der Klasse.",
     "class.only-votes": "Handys können nur abstimmen, weil das Programm für ihre Knoten fehlt. Im Quelltext baut es testnet/phones.",
     "mission.next": "Nächste Aufgabe",

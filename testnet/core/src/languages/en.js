@@ -522,7 +522,7 @@ export const en = {
     "class.relay-full": "The relay has refused a phone, because it has no room. Its owner can allow more with --phones.",
     "class.long-chain": "The chain is too long for phones: they join slowly and may run out of memory. For a new chain, run “testnet reset” and open the class again.",
     "class.slow-relay": "The relay does not keep up, so blocks and payments are late. Its --rate may be too low, or the connection to it too slow.",
-    "class.too-long": "Phones cannot join, because the network file or the question is too long for the relay. Update the relay, or start a network with fewer people.",
+    "class.too-long": "Phones cannot join, because the network file is too long for the relay. Start a network with fewer people.",
     "class.overload": "A phone has sent more than its peer could read. The cable between them was removed, and both stay in the class.",
     "class.only-votes": "Phones can only vote, because the program for their nodes is missing. In the source, testnet/phones builds it.",
     "mission.next": "Next mission",

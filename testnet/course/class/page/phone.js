@@ -26,7 +26,7 @@ const PAYING = new Set(["whom", "amount", "type"]);
 /** These need no connection. */
 const OWN = new Set(["me", "words", "blocks"]);
 
-/** @typedef {{ question: number, text: string, answer: number, isRight?: boolean }} Vote */
+/** @typedef {{ question: number, answer: number, isRight?: boolean }} Vote */
 
 export class Phone {
     /**
@@ -94,18 +94,16 @@ export class Phone {
         if (this.link !== "none") this.link = "lost";
     }
 
-    /** This phone's vote on a question. A class of an earlier version begins each lesson with the same number. */
-    voteOn({ number, text }) {
-        return this.votes.find((vote) => vote.question === number && vote.text === text);
+    /** This phone's vote on a question. */
+    voteOn({ number }) {
+        return this.votes.find((vote) => vote.question === number);
     }
 
     /** @param {number} answer */
     vote(answer) {
-        const { number, text } = this.question;
         const old = this.voteOn(this.question);
-        this.votes = [...this.votes.filter((vote) => vote !== old), { question: number, text, answer }].slice(
-            -VOTES_KEPT,
-        );
+        const others = this.votes.filter((vote) => vote !== old);
+        this.votes = [...others, { question: this.question.number, answer }].slice(-VOTES_KEPT);
     }
 
     hearQuestion(question, now) {

@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::http::HeaderMap;
 use futures_util::{SinkExt, StreamExt};
-use tally_class_core::frames::{MAX_FRAME_BYTES, MAX_TEXT_BYTES, Notice, Relayed};
+use tally_class_core::frames::{MAX_TEXT_BYTES, Notice, Relayed};
 use tally_process::lines;
 use tally_stage::model::ClassWarning;
 use tally_tls::client::{Trust, configure, explain};
@@ -105,14 +104,12 @@ async fn call(bridge: &Arc<ClassBridge>, relay: &str) -> Result<(), String> {
 async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
     let (line, mut queue) = QueueWriter::new();
     let (mut to_relay, mut from_relay) = socket.split();
-    let takes_long_texts = AtomicBool::new(false);
     let sending = async {
         loop {
             let next = timeout(KEEP_ALIVE, queue.next()).await;
-            let longest = if takes_long_texts.load(Ordering::Relaxed) { MAX_TEXT_BYTES } else { MAX_FRAME_BYTES };
             let message = match next {
                 // The relay would end the whole class.
-                Ok(Some((phone, packet))) if packet.size() > longest => {
+                Ok(Some((phone, packet))) if packet.size() > MAX_TEXT_BYTES => {
                     bridge.warn(ClassWarning::TooLong);
                     Message::binary(Relayed::Gone.pack(phone))
                 }
@@ -139,7 +136,6 @@ async fn pass_on(bridge: &Arc<ClassBridge>, socket: Socket) {
                     callers.remove(&phone).iter().for_each(|caller| bridge.handle_disconnected(*caller));
                     line.to(phone).discard();
                 }
-                Relayed::Notice(Notice::TakesLongTexts) => takes_long_texts.store(true, Ordering::Relaxed),
                 Relayed::Notice(Notice::Full) => bridge.warn(ClassWarning::RelayFull),
                 Relayed::Notice(Notice::Throttled) => bridge.warn(ClassWarning::SlowRelay),
                 what => {

@@ -99,7 +99,7 @@ struct Meeting {
 
 impl Meeting {
     fn new(class: QueueWriter, args: &RelayArgs) -> Meeting {
-        let meeting = Meeting {
+        Meeting {
             class,
             phones: Mutex::default(),
             places: Semaphore::new(args.phones.into()),
@@ -107,9 +107,7 @@ impl Meeting {
             paid_until: Mutex::new(Instant::now()),
             nanos_a_byte: 1_000_000 / u64::from(args.rate),
             warned: Mutex::default(),
-        };
-        meeting.tell(Notice::TakesLongTexts);
-        meeting
+        }
     }
 
     fn tell(&self, notice: Notice) {

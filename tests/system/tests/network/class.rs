@@ -387,15 +387,14 @@ fn a_relay_says_which_limit_is_met() {
     until("her place is free", || (Bare::call(&class.page, "Ben").1["say"] == "welcome").then_some(()));
 }
 
-/// Makes a network whose file is longer than a frame, as 60 people with money do. Returns the file.
-fn with_long_network_file(dir: &Path) -> String {
+/// Makes a network whose genesis block has this many further coins, which lengthen its file. Returns the file.
+fn with_long_network_file(dir: &Path, coins: usize) -> String {
     let file = Class::quiet(dir, &[]).net.layout.network_file();
     assert_eq!(outcome(testnet(["reset", "--dir"]).arg(dir)).0, 0);
     let mut params = Params::from_toml(&std::fs::read_to_string(&file).expect("a file")).expect("a network");
     let coin = Allocation { value: Amount::ONE_TALLY, ..params.allocations[0].clone() };
-    params.allocations.extend(vec![coin; 800]);
+    params.allocations.extend(vec![coin; coins]);
     let text = params.to_toml();
-    assert!(text.len() > frames::MAX_FRAME_BYTES, "{}", text.len());
     std::fs::write(&file, &text).expect("written");
     text
 }
@@ -403,15 +402,22 @@ fn with_long_network_file(dir: &Path) -> String {
 #[test]
 fn a_long_network_file_closes_no_class() {
     let (dir, relay) = (tempfile::tempdir().expect("a directory"), relay(&[]));
-    let network = with_long_network_file(dir.path());
+    let network = with_long_network_file(dir.path(), 800);
+    assert!(network.len() > frames::MAX_FRAME_BYTES, "{}", network.len());
+
     let class = Class::behind(&relay, dir.path());
     assert!(Bare::call(&class.page, "Mia").1["network"] == network.as_str(), "it is another network");
-    drop(class);
+}
 
-    // A released relay does not say that it takes long texts.
-    let old = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let class = Class::quiet(dir.path(), &["--relay", &format!("http://{}", old.local_addr().expect("an address"))]);
-    let (stream, _) = old.accept().expect("the class calls");
+#[test]
+fn a_text_too_long_for_relays_is_not_sent() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let network = with_long_network_file(dir.path(), 45_000);
+    assert!(network.len() > frames::MAX_TEXT_BYTES, "{}", network.len());
+
+    let relay = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let class = Class::quiet(dir.path(), &["--relay", &format!("http://{}", relay.local_addr().expect("an address"))]);
+    let (stream, _) = relay.accept().expect("the class calls");
     stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
     let mut socket = tungstenite::accept(stream).expect("a WebSocket");
     for what in [Relayed::Came, Relayed::Text(hello("Mia").to_string().into())] {
@@ -489,33 +495,27 @@ fn reset_frees_the_seats_and_keeps_the_address() {
     assert_eq!(Bare::call(&Class::quiet(dir.path(), &[]).page, "Mia").1["name"], "Mia");
 }
 
-/// The file and the messages are those of the released version, and so are the fields that its page reads.
+/// The file is stored data, so its text here never changes.
 #[test]
-fn a_released_page_finds_its_saved_seat() {
+fn a_phone_finds_its_saved_seat() {
     let dir = tempfile::tempdir().expect("a directory");
     let lock = "07".repeat(32);
-    let ask = json!({ "action": "ask", "question": "Which one stays?", "answers": ["blue", "orange"] });
-    let class = Class::quiet(dir.path(), &[]);
-    class.control(&ask);
-    let earlier = Bare::call(&class.page, "Ben").0.hear(|said| said["say"] == "question");
-    let file = class.net.layout.class();
-    drop(class);
+    let file = Class::quiet(dir.path(), &[]).net.layout.class();
     let seat = json!({ "name": "seat 1", "key": "the long secret of Mia", "is_muted": true, "lock": lock });
     std::fs::write(file, json!({ "secret": "5".repeat(32), "seats": [seat] }).to_string()).expect("written");
 
     let class = Class::quiet(dir.path(), &[]);
-    let (mut mia, welcome) = Bare::call(&class.page, "Mia");
-    assert!(welcome["name"] == "seat 1" && welcome["network"].is_string() && welcome["date_ms"].is_u64(), "{welcome}");
-    mia.cable_to("10.78.");
-    let tip = &class.state()["network"]["genesis"];
-    mia.say(&json!({ "say": "state", "height": 0, "tip": tip, "from": null, "mempool": 3, "peers": 1, "lock": lock, "balance": 0 }));
-    until("its node is on the stage", || (class.state()["nodes"][1]["mempool"] == 3).then_some(()));
-    class.control(&ask);
-    let asked = mia.hear(|said| said["answers"] == ask["answers"]);
-    assert_ne!(asked["number"], earlier["number"], "the page would show its old vote");
-    mia.say(&json!({ "say": "vote", "question": asked["number"], "answer": 1 }));
-    until("its vote counts", || (class.state()["class"]["answered"] == json!(["seat 1"])).then_some(()));
-    class.control(&json!({ "action": "answer", "right": 1 }));
-    let result = mia.hear(|said| said["is_over"] == true);
-    assert_eq!([&result["number"], &result["text"], &result["right"]], [&asked["number"], &ask["question"], &json!(1)]);
+    assert_eq!(Bare::call(&class.page, "Mia").1["name"], "seat 1");
+}
+
+/// A page keeps its votes by these numbers, and would show an old one.
+#[test]
+fn each_lesson_numbers_its_questions_differently() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [first, second] = ["Mia", "Ben"].map(|name| {
+        let class = Class::quiet(dir.path(), &[]);
+        class.control(&json!({ "action": "ask", "question": "Which one stays?", "answers": ["blue", "orange"] }));
+        Bare::call(&class.page, name).0.hear(|said| said["say"] == "question")
+    });
+    assert_ne!(first["number"], second["number"]);
 }

@@ -38,12 +38,9 @@ pub enum Relayed {
     Notice(Notice),
 }
 
-/// What a relay tells the lecturer's machine. Older versions say none of this, and ignore it.
+/// What a relay tells the lecturer's machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// Its first message: texts may have [`MAX_TEXT_BYTES`]. Other relays end the class for one that is longer than a
-    /// frame.
-    TakesLongTexts,
     /// It has refused a phone, because it has no room.
     Full,
     /// The class has used up its rate.
@@ -73,7 +70,6 @@ impl Relayed {
             Relayed::Gone => (1, &[][..]),
             Relayed::Text(text) => (2, text.as_bytes()),
             Relayed::Frame(bytes) => (3, &bytes[..]),
-            Relayed::Notice(Notice::TakesLongTexts) => (4, &[][..]),
             Relayed::Notice(Notice::Full) => (5, &[][..]),
             Relayed::Notice(Notice::Throttled) => (6, &[][..]),
         };
@@ -89,7 +85,6 @@ impl Relayed {
             1 => Relayed::Gone,
             2 => Relayed::Text(str::from_utf8(bytes).ok()?.into()),
             3 => Relayed::Frame(bytes.to_vec()),
-            4 => Relayed::Notice(Notice::TakesLongTexts),
             5 => Relayed::Notice(Notice::Full),
             6 => Relayed::Notice(Notice::Throttled),
             _ => return None,

@@ -50,7 +50,6 @@ pub struct SeatState {
     pub height: Height,
     pub tip: BlockHash,
     /// The cable through which the tip came; missing if the node found the block itself.
-    #[serde(default)]
     pub from: Option<u32>,
     /// Payments that wait.
     pub mempool: u32,
@@ -59,7 +58,6 @@ pub struct SeatState {
     pub lock: Option<LockHash>,
     pub balance: Amount,
     /// How many payments of others the node has refused since it started.
-    #[serde(default)]
     pub refusals: u32,
 }
 
@@ -154,10 +152,8 @@ pub struct Question {
     pub story: Option<String>,
     pub answers: Vec<String>,
     /// The right answer, once it is known.
-    #[serde(default)]
     pub right: Option<usize>,
     /// Whether there is a result, which may name no answer. Nobody can vote then.
-    #[serde(default)]
     pub is_over: bool,
     /// With the result: how many have chosen each answer, and why the right one is right.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -108,7 +108,6 @@ test("a vote outlives the page, but not its question", () => {
         ["result", 1, [true]],
     );
     assert.equal(again.voteOn({ ...QUESTION, number: 8 }), undefined);
-    assert.equal(again.voteOn({ ...QUESTION, text: "Another one?" }), undefined);
 });
 
 test("a closed question leaves, and a newcomer sees no old result", () => {

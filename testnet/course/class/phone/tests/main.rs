@@ -405,17 +405,3 @@ fn each_tap_shows_its_best_try() {
         assert!(if is_found { round.best == view.tip } else { round.tries == 250 }, "{round:?}");
     }
 }
-
-/// The fields that the page of a released version reads.
-#[test]
-fn an_open_page_can_read_a_newer_view() {
-    let view = serde_json::to_value(Lesson::paused(2).view(0)).expect("JSON");
-    let fields = [
-        "/height /peers /found /is_syncing /name /balance /catches /people/0",
-        "/blocks/0/height /blocks/0/miner /blocks/0/payments",
-        "/lines/0/other /lines/0/is_income /lines/0/amount /lines/0/height",
-    ];
-    for field in fields.iter().flat_map(|line| line.split(' ')) {
-        assert!(view.pointer(field).is_some(), "{field}");
-    }
-}
