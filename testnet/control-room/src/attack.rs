@@ -140,7 +140,7 @@ impl AttackProcess {
         }
 
         // The process is not ours, so it gets no signal. The answer to its next report asks it to stop.
-        // A suspended attack stops only when it continues, and one of an earlier version ignores the answer.
+        // A suspended attack stops only when it continues.
         let pid = pid_of_attack(layout).unwrap_or_default();
         if let Some(watched) = lock(&self.watched).as_mut() {
             watched.must_stop = true;

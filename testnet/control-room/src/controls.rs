@@ -458,7 +458,7 @@ fn begins_relay(action: &Action) -> bool {
 
 /// The wallet's hint for a very high fee names an option that only the wallet has.
 ///
-/// Only the hint identifies this error: the wallet program may be a released version, whose exit code for it is 1.
+/// Only the hint identifies this error: the wallet has no exit code of its own for it.
 fn reword_fee_hint(error: Error) -> Error {
     match error {
         Error::Refused { message, hint: Some(hint), code } if hint.contains("--max-fee") => {

@@ -346,7 +346,7 @@ fn read_view(crowd: &Crowd, node: &Node) -> Result<CrowdView, ClientError> {
     Ok(CrowdView { last_height: crowd.last_height(), queue, fee_rates })
 }
 
-/// A node that runs an older program refuses the cap, and builds large blocks.
+/// A node that does not answer keeps building large blocks.
 fn cap_blocks(nodes: &[Node], capped: &mut BTreeSet<String>) {
     for node in nodes {
         capped.insert(node.name.clone());

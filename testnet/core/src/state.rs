@@ -90,7 +90,7 @@ pub struct Group {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Mining {
-    /// An earlier version runs the network, and does not report it.
+    /// The network's `state.json` is missing, or does not say it.
     #[default]
     Unknown,
     Running {

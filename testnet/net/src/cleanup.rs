@@ -82,7 +82,7 @@ pub fn take_over(layout: &Layout, request: StopRequest) -> Result<FileLock, Erro
         if holder.is_some() && request.save(layout).is_ok() {
             resume(process);
         } else if pid.is_some() {
-            // An earlier version reads no request, and a full disk takes none. The process that wrote its id into the
+            // Only a running `up` reads a request, and a full disk takes none. The process that wrote its id into the
             // lock file still runs, so the id cannot be another's.
             signal(process, End::Ask);
         }

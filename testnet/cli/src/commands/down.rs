@@ -115,7 +115,7 @@ fn delete_remaining_wallets(args: &DownArgs, layout: &Layout, mut text: String) 
     report(args, 0, is_deleted, text)
 }
 
-/// Nodes outlive their directory for a moment, and those of earlier versions forever.
+/// Nodes outlive their directory for a moment, and a suspended one until it continues.
 fn stop_without_directory(args: &DownArgs, dir: &Path) -> Result<(), Error> {
     let stopped = stop_nodes_in(dir);
     Layout::unopened(dir).iter().try_for_each(require_ended)?;

@@ -189,7 +189,7 @@ impl Honest {
         self.ask_all(NamedNode::tip)
     }
 
-    /// The cap on the blocks of a rush hour. An older node has none, and does not know the question.
+    /// The cap on the blocks of a rush hour. `None` also if the node does not answer.
     pub(super) fn block_cap(&self) -> Option<u64> {
         self.merchants().read(Client::mempool_queue).ok()?.blockcap
     }

@@ -140,8 +140,8 @@ impl Error {
         Error::Node { name: name.to_owned(), source }
     }
 
-    /// The error of another program, from its standard error and its exit code. Released programs write the message
-    /// and the hint only as text.
+    /// The error of another program, from its standard error and its exit code. Programs write the message and the
+    /// hint only as text.
     pub fn said(stderr: &[u8], code: Option<i32>) -> Error {
         let text = String::from_utf8_lossy(stderr);
         let find = |start: &str| text.lines().find_map(|line| line.strip_prefix(start)).map(str::to_owned);

@@ -22,7 +22,7 @@ pub struct Holder {
 }
 
 impl Holder {
-    /// `None` if an earlier version or another command holds the lock.
+    /// `None` if another command holds the lock.
     pub fn load(layout: &Layout) -> Option<Holder> {
         let path = layout.dir().join(HOLDER_FILE);
         path.is_file().then(|| json_in(&path))?

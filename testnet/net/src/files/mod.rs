@@ -267,7 +267,7 @@ impl Layout {
         self.dir.join(testnet::NETWORK_FILE)
     }
 
-    /// The same network without its newest rules. Earlier versions refuse a network file that names them.
+    /// The same network without its newest rules, for the nodes of `--old-rules`.
     pub fn old_network_file(&self) -> PathBuf {
         self.dir.join("network-old-rules.toml")
     }

@@ -273,7 +273,7 @@ impl<'a> Wallet<'a> {
 
     /// The wallet's own advice cannot be followed, because it gets neither the user's options nor their settings.
     fn explain_passphrase(&self, error: Error) -> Error {
-        // The wallet program may be a released version, which has the same exit code for all wrong usage.
+        // The wallet has the same exit code for all wrong usage.
         if !error.to_string().contains("TALLY_PASSPHRASE") {
             return error;
         }

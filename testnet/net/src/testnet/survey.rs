@@ -22,8 +22,8 @@ use crate::nodes::homes::{self, Traversal};
 use crate::nodes::peers::Connections;
 use crate::nodes::{Health, Watch, client};
 
-/// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06). A node may be a
-/// released version, whose warnings are texts without a code.
+/// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06). Warnings are texts
+/// without a code.
 const CHAIN_AHEAD: &str = "the newest blocks are dated ahead of this machine's clock";
 
 #[derive(Clone, Debug, PartialEq)]
@@ -232,7 +232,7 @@ impl Survey {
 
         // Whole amounts read better without their decimals.
         let text = one_line(&verdict.block.reason).replace(".00000000", "");
-        // Released nodes write the rule's ID only at the beginning of the reason.
+        // The reason begins with the rule's ID.
         let (rule, reason) = text.split_once(": ").unwrap_or(("?", &text));
         Some(RefusedBranch {
             hash,

@@ -30,7 +30,7 @@ pub enum Sender {
     Node(usize),
     /// A peer that is not a node of the network. If a linked phone has it, the pulse comes from there.
     Stranger,
-    /// The node does not say: it is a released version, or we may not ask. The first neighbour that had it stands in.
+    /// The node does not name the peer, or we may not ask. The first neighbour that had it stands in.
     Unknown,
 }
 

@@ -17,7 +17,7 @@ use super::{AttackContext, POLL_EVERY, Race};
 use crate::files::{Error, Layout};
 use crate::network::State;
 
-/// How long the supervisor may take to pause or resume. One of an older version never does, and the race goes on.
+/// How long the supervisor may take to pause or resume. After that the race goes on without it.
 const SUPERVISOR_LIMIT: Duration = Duration::from_secs(10);
 
 /// Short, because in this time only one side mines.

@@ -7,7 +7,7 @@ use super::Survey;
 use crate::network::{NodeState, State};
 use crate::nodes::Health;
 
-/// How the warning of released nodes begins.
+/// How the warning of a node begins.
 const CLOCK_WARNING: &str =
     "the newest blocks are dated ahead of this machine's clock, so no block can be mined for 3 h";
 
