@@ -12,6 +12,7 @@ use maud::{DOCTYPE, html};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use subtle::ConstantTimeEq;
 use tally_net::attack::Pace;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::saved::restore;
@@ -133,8 +134,7 @@ pub fn lasting_token(layout: &Layout) -> Result<String, Error> {
 
 /// Whether a token is the right one. Always compares all of it: the time must not tell how many characters were right.
 pub fn same_token(given: &str, right: &str) -> bool {
-    let differences = given.bytes().zip(right.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
-    given.len() == right.len() && differences == 0
+    given.as_bytes().ct_eq(right.as_bytes()).into()
 }
 
 pub(crate) fn has_token(headers: &HeaderMap, token: &str) -> bool {

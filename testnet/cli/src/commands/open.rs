@@ -1,6 +1,7 @@
 //! `testnet open`: the control room, or a page of the explorer, in the browser.
 
 use clap::Args as ClapArgs;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
 use tally_net::files::{Error, Layout};
 use tally_net::network::State;
@@ -61,17 +62,11 @@ fn explorer_url(layout: &Layout, args: &OpenArgs) -> Result<String, Error> {
     let page = match args.what.as_deref() {
         None => String::new(),
         Some("mempool") => "mempool".to_owned(),
-        Some(what) => format!("search?q={}", percent_encoded(what)),
+        Some(what) => format!("search?q={}", utf8_percent_encode(what, NON_ALPHANUMERIC)),
     };
 
     // Only a closed network has invitations. Their token opens its explorers too.
     let invitation = visitors::invite(layout, "owner", TOKEN_SECONDS).map(|(url, _)| url).unwrap_or_default();
     let token = invitation.find('#').map_or("", |index| &invitation[index..]);
     Ok(format!("{site}/{page}{token}"))
-}
-
-fn percent_encoded(text: &str) -> String {
-    let encode =
-        |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    text.bytes().map(encode).collect()
 }

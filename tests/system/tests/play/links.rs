@@ -107,6 +107,7 @@ fn an_address_with_a_link_is_a_link() {
         "#v1&seed=9&do=3:mine-1&at=5",
         "file:///home/eve/playground.html#v1&seed=9&do=3:mine-1&at=5",
         " v1%26seed=9&do=3%3Amine-1&at=5\n",
+        "file:///home/zo%C3%AB/100%/%FF.html#v1&seed=9&do=3:mine-1&at=5",
     ] {
         assert_eq!(text.parse(), Ok(expected.clone()), "{text}");
     }
@@ -151,6 +152,9 @@ fn a_wrong_link_names_its_fault() {
         ("v2&seed=1", "version \"v2\""),
         ("v1&seed", "name=value"),
         ("v1&seed=x", "a whole number is needed"),
+        ("v1&seed=%FF", "a whole number is needed"),
+        ("v1&seed=1%2", "a whole number is needed"),
+        ("v1&do=5:pay-alice-zo%C3%AB-1", "zoë"),
         ("v1&seed=1&seed=2", "comes twice"),
         ("v1&colour=red", "unknown"),
         ("v1&nodes=501", "nodes must be from 1 to 500, not 501"),

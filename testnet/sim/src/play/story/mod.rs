@@ -15,6 +15,7 @@ pub(super) mod readable;
 use std::fmt::{self, Write};
 use std::str::FromStr;
 
+use percent_encoding::percent_decode_str;
 use serde_json::json;
 use tally_testnet_core::refusal::Refusal;
 
@@ -77,7 +78,8 @@ impl FromStr for Story {
 
     /// Reads the text of a link, or a whole address with such a text behind its `#`.
     fn from_str(text: &str) -> Result<Story, Refusal> {
-        let text = unescaped(text.trim());
+        // Some programs write a comma as `%2C`.
+        let text = percent_decode_str(text.trim()).decode_utf8_lossy();
         let (before, text) = text.rsplit_once('#').unwrap_or(("", &text));
         let mut parts = text.split('&').filter(|part| !part.is_empty());
         let version = parts.next().unwrap_or_default();
@@ -192,18 +194,4 @@ fn wrong_beginning(found: &str) -> Refusal {
         return Refusal::new("refusal.version", values).with_hint("hint.newer-program");
     }
     damaged(found, &format!("a link begins with its version, as in {VERSION}"))
-}
-
-/// Some programs write signs of an address as `%2C`.
-fn unescaped(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let escaped = part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()).filter(u8::is_ascii);
-        match escaped {
-            Some(byte) => plain.extend([char::from(byte)].into_iter().chain(part[2..].chars())),
-            None => plain.extend(['%'].into_iter().chain(part.chars())),
-        }
-    }
-    plain
 }
