@@ -47,7 +47,7 @@ pub struct About {
     pub parameter: &'static str,
     /// What is measured.
     pub quantity: &'static str,
-    /// When a row passes.
+    /// Everything that [`Lab::row`] demands of a row that passes. It is all that a reader learns about a failure.
     pub rule: &'static str,
     pub title: &'static str,
     pub x: Axis,
@@ -119,7 +119,7 @@ impl<L: Lab> Measurement<'_, L> {
         let figures = self.lab.figures(&rows, samples);
         let first = Plot { title, x, y, series: self.lab.series(&rows, samples) };
         let drawing = Drawing::Plots([first].into_iter().chain(self.lab.second_plot(self.effort.run(0))).collect());
-        LabReport { lab, seed, parameter, quantity, rule, rows, figures, drawing }
+        LabReport { lab, seed, parameter, quantity, rule: rule.to_owned(), rows, figures, drawing }
     }
 }
 
@@ -173,7 +173,7 @@ pub struct LabReport {
     pub seed: u64,
     pub parameter: &'static str,
     pub quantity: &'static str,
-    pub rule: &'static str,
+    pub rule: String,
     /// A row for each point. The last is the headline.
     pub rows: Vec<Row>,
     /// About the whole lab.

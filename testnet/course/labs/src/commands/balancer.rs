@@ -79,7 +79,7 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
         seed: 0,
         parameter: "experiment",
         quantity: "share of a visitor's answers that are lost, or older than the one before (three real nodes behind Caddy)",
-        rule: "theory not refuted with 99.9 % (binomial), and exactly none where it says none",
+        rule: "theory not refuted with 99.9 % (binomial), and exactly none where it says none".to_owned(),
         rows,
         figures: Vec::new(),
         drawing: Drawing::Svg(plot::draw_bars(TITLE, &bars, &[(0.0, "0"), (0.5, "25 %"), (1.0, "50 %")])),

@@ -81,7 +81,7 @@ fn add_stores(report: &mut LabReport, outcomes: &[Judgement]) {
         ("store_wrong_answers", wrong_answers as f64),
     ]);
 
-    report.rule = "theory not refuted with 99.9 % (binomial, over independent damage), no message given out that nobody sent, nodes agree in the end, no wrong answer from a damaged store";
+    report.rule += ", and no damaged store gives a wrong answer";
     // The last row is the main result, so it also depends on the stores.
     if let Some(row) = report.rows.last_mut() {
         row.pass &= wrong_answers == 0;

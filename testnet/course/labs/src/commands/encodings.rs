@@ -54,7 +54,7 @@ pub(super) fn run(args: &EncodingsArgs) -> Result<(), Error> {
         seed: args.seed,
         parameter: "encoding",
         quantity: "encodings of one payment that the format allows, found by small changes of its bytes",
-        rule: "Tallystick's format has one encoding, and each of the others has more",
+        rule: "Tallystick's format has one encoding, each of the others has more, and every format reads back the payment that it wrote".to_owned(),
         rows: all.iter().map(|written| written.row(&payment)).collect(),
         figures: vec![("random_bytes", random as f64)],
         drawing: Drawing::Svg(draw(&all, &payment)),

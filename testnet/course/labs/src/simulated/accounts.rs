@@ -93,7 +93,7 @@ impl Lab for AccountsLab {
         lab: "accounts",
         parameter: "payments",
         quantity: "share of a block's payments that must wait for another one of it, with accounts (a model)",
-        rule: "theory within the 99.9 % interval (Student's t over independent worlds), the same balances on all ledgers, replays take exactly what the theory says",
+        rule: "the shares of waiting payments (Student's t) and of blocks without any (binomial) within the 99.9 % interval, all ledgers accept every payment and have the same balances, and replays take exactly what the theory says",
         title: "Payments in each other's way, with accounts",
         x: Axis::linear("payments a block"),
         y: Axis::linear("share that waits"),

@@ -77,7 +77,7 @@ impl Lab for Bitflip {
         lab: "bitflip",
         parameter: "checksum_bits",
         quantity: "share of damaged payloads that a checksum of this many bits lets through (frames have 32)",
-        rule: "theory not refuted with 99.9 % (binomial, over independent damage), no message returned that nobody sent, nodes agree in the end",
+        rule: "theory not refuted with 99.9 % (binomial, over independent damage), every single flip detected, no message returned that nobody sent, nodes break no invariant and agree in the end",
         title: "Damage that a checksum lets through",
         x: Axis::linear("bits of the checksum"),
         y: Axis::linear("share undetected"),

@@ -90,7 +90,7 @@ impl Lab for Cap {
         lab: "cap",
         parameter: "confirmations",
         quantity: "share of the payments that a client on the smaller side trusts, and that are gone when the sides meet",
-        rule: "theory not refuted with 99.9 % (binomial, over independent splits) on both sides, every read and write answered, all agree afterwards",
+        rule: "theory not refuted with 99.9 % (binomial, over independent splits) on both sides, and every read and write answered; afterwards all nodes agree, one payment of the double spend is confirmed, and no other is lost",
         title: "Trusted in a split, gone after it",
         x: Axis::linear("confirmations seen on one's own side"),
         y: Axis::linear("share of trusted payments undone"),

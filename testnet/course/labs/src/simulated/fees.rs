@@ -122,7 +122,7 @@ impl Lab for Fees {
         lab: "fees",
         parameter: "load",
         quantity: "the lowest bid that gets into the block, of bids from 0 to 1 (the nodes' mempool and templates)",
-        rule: "clearing price within the 99.9 % interval (Student's t over independent pools), and in every pool: replacements, children and packing as the theory says",
+        rule: "clearing price within the 99.9 % interval (Student's t over independent pools), and in every pool: nothing valid refused, and replacements, children and packing as the theory says",
         title: "What it costs to get into the next block",
         x: Axis::linear("blocks full of bids"),
         y: Axis::linear("bid, or share"),

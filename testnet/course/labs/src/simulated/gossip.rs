@@ -94,7 +94,7 @@ impl Lab for Gossip {
         lab: "gossip",
         parameter: "nodes",
         quantity: "times that a flooded payment is sent",
-        rule: "every single run gives exactly what the theory says: messages, bodies and times",
+        rule: "in every single run, messages, bodies and times are exactly as the theory says, and announcements are within its bounds",
         title: "What it costs to reach every node",
         x: Axis::logarithmic("nodes"),
         y: Axis::logarithmic("payments sent"),

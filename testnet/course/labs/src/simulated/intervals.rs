@@ -86,7 +86,7 @@ impl Lab for Intervals {
         lab: "intervals",
         parameter: "confirmations",
         quantity: "time from a random moment to that many blocks, in mean intervals (moments on a line, without nodes)",
-        rule: "all six figures within intervals (Student's t over independent worlds) that together fail one row in a thousand",
+        rule: "the waits from a moment and from a block, the time around a moment, the variance and both shares of short waits within intervals (Student's t over independent worlds) that together fail one row in a thousand",
         title: "Intervals that are shorter",
         x: Axis::linear("time, in mean intervals"),
         y: Axis::linear("share"),

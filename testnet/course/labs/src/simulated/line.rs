@@ -152,7 +152,7 @@ impl Lab for LineLab {
         lab: "line",
         parameter: "kilobytes",
         quantity: "milliseconds until a new block has arrived over a new connection",
-        rule: "the stairs fit exactly, waits within the 99.9 % interval (Student's t), and with loss the throughput is within 20 % of Mathis's formula (above 1 % loss it may be lower)",
+        rule: "the stairs fit exactly, and the waits are within the 99.9 % interval (Student's t); with loss, the throughput is within 20 % of Mathis's formula, and the shares of held-up blocks within 50 % of theirs (above 1 % loss, the throughput may be lower and the shares are not judged)",
         title: "When a new block waits",
         x: Axis::logarithmic("size of the new block, in kilobytes"),
         y: Axis::linear("milliseconds until it has arrived"),

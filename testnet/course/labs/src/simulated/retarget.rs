@@ -127,7 +127,7 @@ impl Lab for Retarget {
         lab: "retarget",
         parameter: "factor",
         quantity: "half-lives ahead of schedule, compared with before the hash rate changed by that factor (the nodes' ASERT, without nodes)",
-        rule: "seconds ahead within the 99.9 % interval (Student's t over independent chains); recovery and hopping within a hundredth, or two spacings, of their formulas",
+        rule: "half-lives ahead within the 99.9 % interval (Student's t over independent chains); ASERT's recovery within 1 %, or two spacings, of its formulas; a hopping pool's spacing and gain within 1 % of their formulas, and under ASERT within 1 % of 1 (the gain may differ by one block's step more)",
         title: "Expected spacing after the hash rate has changed",
         x: Axis::linear("blocks"),
         y: Axis::linear("expected spacing, in units of the one wanted"),

@@ -76,7 +76,7 @@ impl Lab for Spv {
         lab: "spv",
         parameter: "transactions",
         quantity: "hashes in a proof that a transaction is in the block",
-        rule: "every proof has exactly ⌈log₂ n⌉ hashes and is accepted, and no forgery is",
+        rule: "every proof has exactly ⌈log₂ n⌉ hashes and the predicted size, and is accepted; no forgery is accepted; every inner node passes as a leaf if only its hash is checked",
         title: "What a light client loads for one payment",
         x: Axis::logarithmic("transactions in the block"),
         y: Axis::logarithmic("bytes"),

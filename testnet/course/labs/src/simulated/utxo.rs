@@ -121,7 +121,7 @@ impl Lab for Utxo {
         lab: "utxo",
         parameter: "coins",
         quantity: "longest chain of payments of one block that need each other",
-        rule: "theory within the 99.9 % interval (Student's t over independent worlds, which vary as measured or as the theory says), balances of both ledgers the same after every block",
+        rule: "theory within the 99.9 % interval (Student's t over independent worlds, which vary as measured or as the theory says), both ledgers accept every payment and have the same balances after every block, and the number of coins adds up",
         title: "Steps that a block takes, however many processors",
         x: Axis::linear("confirmed coins of each person"),
         y: Axis::linear("payments in the longest chain"),

@@ -116,7 +116,7 @@ impl Lab for Votes {
         lab: "votes",
         parameter: "minority",
         quantity: "epochs until a payment is final on the side with more stake, while this many of ten validators are cut off",
-        rule: "epochs within the 99.9 % interval (Student's t), a side without a quorum is silent, and nothing is undone unless both have one, or late votes meet the unsafe rule",
+        rule: "epochs within the 99.9 % interval (Student's t), or no finality if the theory says so; a side without a quorum is silent; nothing is undone unless both have one, or late votes meet the unsafe rule; with two quorums, two final payments count as undone, and otherwise all agree in the end; only traitors are convicted",
         title: "Waiting for finality in a split",
         x: Axis::linear("validators cut off, of ten"),
         y: Axis::linear("epochs until a payment is final"),

@@ -16,7 +16,7 @@ fn report(passes: &[bool]) -> LabReport {
         seed: 9,
         parameter: "nodes",
         quantity: "nothing",
-        rule: "none",
+        rule: "none".to_owned(),
         rows: passes.iter().map(row).collect(),
         figures: vec![("depth", 2.0)],
         drawing: Drawing::Svg(String::new()),
