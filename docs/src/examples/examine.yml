@@ -32,19 +32,26 @@ jobs:
         run: curl --fail --silent --show-error --location "$PACKAGE" | sudo tar -C /usr/local --strip-components 1 -xz
 
       - name: Find the program of an earlier run
+        id: earlier
         if: env.PACKAGE == ''
-        uses: actions/cache@v5
+        uses: actions/cache/restore@v5
         with:
           path: ~/.cargo/bin/tally
           key: tally-${{ env.SOURCE }}
 
       - name: Build the program
-        if: env.PACKAGE == ''
+        if: env.PACKAGE == '' && steps.earlier.outputs.cache-hit != 'true'
         run: |
-          if [[ ! -x ~/.cargo/bin/tally ]]; then
-            rustup update stable
-            cargo +stable install --locked --git "$SOURCE" tallystick
-          fi
+          rustup update stable
+          cargo +stable install --locked --git "$SOURCE" tallystick
+
+      # This comes before the examination, because a node that fails it ends the job.
+      - name: Keep the program for later runs
+        if: env.PACKAGE == '' && steps.earlier.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v5
+        with:
+          path: ~/.cargo/bin/tally
+          key: ${{ steps.earlier.outputs.cache-primary-key }}
 
       - name: Examine
         run: |
