@@ -133,6 +133,16 @@ fn both_rules_recover_when_they_must() {
     }
 }
 
+#[test]
+fn a_pool_that_never_mines_gains_nothing() {
+    let report = assert_passes(retarget(1, &[1.0, 0.9999, 1.0001], 7_200));
+
+    for row in &report.rows {
+        assert_near(more(row, "hop_asert_gain"), 1.0, 0.001);
+        assert_near(more(row, "hop_window_gain"), 1.0, 0.001);
+    }
+}
+
 /// The clamp: a hash rate that falls to an eighth takes two windows, of 8 and of 2 spacings a block.
 #[test]
 fn the_window_changes_by_four_at_most() {

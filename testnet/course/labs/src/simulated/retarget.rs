@@ -275,8 +275,11 @@ impl Retarget {
             pool_blocks += (rate - 1.0) / rate;
             others_blocks += 1.0 / rate;
         }
+
+        // A pool has no hashes at a factor of 1, and near 1 the difficulty may never be low enough. It then gains nothing.
         let pool_hashes = pool_seconds * (jump - 1.0);
-        Hopping { spacing: seconds / blocks as f64, gain: (pool_blocks / pool_hashes) / (others_blocks / seconds) }
+        let gain = if pool_hashes > 0.0 { (pool_blocks / pool_hashes) / (others_blocks / seconds) } else { 1.0 };
+        Hopping { spacing: seconds / blocks as f64, gain }
     }
 
     /// The expected spacing of three windows after a step.
