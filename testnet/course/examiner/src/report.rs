@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use maud::{Markup, PreEscaped, html};
 use serde_json::{Value, json};
 
 use crate::exam::Mistake;
@@ -89,6 +90,21 @@ impl Answer {
         }
         answer
     }
+
+    fn to_test_case(&self) -> Markup {
+        let rule = self.question.rule.map(|rule| format!("{rule} ")).unwrap_or_default();
+        html! {
+            testcase classname=(STAGES[self.stage - 1].name) name={ (rule) (self.question.name) } {
+                @match &self.result {
+                    Result::Right => {}
+                    Result::NotAsked(why) => { skipped message=(why) {} }
+                    Result::Wrong(Mistake { came, expected, .. }) => {
+                        failure message={ "came: " (came) "; expected: " (expected) } { (self.in_words()) }
+                    }
+                }
+            }
+        }
+    }
 }
 
 pub fn to_json(answers: &[Answer]) -> Value {
@@ -98,33 +114,17 @@ pub fn to_json(answers: &[Answer]) -> Value {
 
 /// The form in which CI services show tests.
 pub fn to_junit(answers: &[Answer]) -> String {
-    let Score { points, of, mistakes: failures } = score(answers);
-    let skipped = of - points - failures;
-    let mut text = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
-         <testsuite name=\"tallystick\" tests=\"{of}\" failures=\"{failures}\" skipped=\"{skipped}\">\n"
-    );
-    for answer in answers {
-        let stage = STAGES[answer.stage - 1].name;
-        let name = answer.question.rule.map(|rule| format!("{rule} ")).unwrap_or_default() + answer.question.name;
-        let _ = write!(text, "  <testcase classname=\"{}\" name=\"{}\">", escaped(stage), escaped(&name));
-        match &answer.result {
-            Result::Right => {}
-            Result::NotAsked(why) => _ = write!(text, "<skipped message=\"{}\"/>", escaped(why)),
-            Result::Wrong(mistake) => {
-                let message = format!("came: {}; expected: {}", mistake.came, mistake.expected);
-                let details = escaped(&answer.in_words());
-                let _ = write!(text, "<failure message=\"{}\">{details}</failure>", escaped(&message));
-            }
+    let Score { points, of, mistakes } = score(answers);
+    let document = html! {
+        (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"))
+        testsuite name="tallystick" tests=(of) failures=(mistakes) skipped=(of - points - mistakes) {
+            "\n"
+            @for answer in answers { "  " (answer.to_test_case()) "\n" }
         }
-        text.push_str("</testcase>\n");
-    }
-    text.push_str("</testsuite>\n");
-    text
-}
+        "\n"
+    };
 
-fn escaped(text: &str) -> String {
-    let safe = |c: char| if c.is_control() && c != '\n' { '\u{FFFD}' } else { c };
-    let text: String = text.chars().map(safe).collect();
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    // The student's node chooses some of the text, and XML forbids most control characters.
+    let is_forbidden = |character: char| character.is_control() && character != '\n';
+    document.into_string().replace(is_forbidden, "\u{FFFD}")
 }

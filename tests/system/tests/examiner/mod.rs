@@ -3,3 +3,4 @@
 mod histories;
 mod points;
 mod processes;
+mod report;

@@ -3,6 +3,8 @@
 
 use std::fmt::Write;
 
+use maud::Render;
+
 use crate::lab::{Axis, Plot, Point, Series};
 
 pub const WIDTH: f64 = 720.0;
@@ -70,7 +72,7 @@ impl Scale {
 /// One or two plots, the second below the first.
 pub fn draw(plots: &[Plot]) -> String {
     let titles: Vec<&str> = plots.iter().map(|plot| plot.title).collect();
-    let mut svg = format!("{}{}</title>\n", opening(plots.len()), escape(&titles.join(". ")));
+    let mut svg = titled_opening(plots.len(), &titles.join(". "));
     for (place, plot) in plots.iter().enumerate() {
         let _ = writeln!(svg, "<g transform=\"translate(0 {})\">\n{}</g>", HEIGHT * place as f64, draw_one(plot));
     }
@@ -128,7 +130,7 @@ pub fn draw_bars(title: &str, bars: &[Bar], marks: &[(f64, &str)]) -> String {
 
 /// The start of a drawing, up to its title.
 pub fn begin(title: &str) -> String {
-    format!("{}{}</title>\n{}", opening(1), escape(title), heading(title))
+    titled_opening(1, title) + &heading(title)
 }
 
 fn heading(title: &str) -> String {
@@ -155,6 +157,10 @@ fn opening(plots: usize) -> String {
     )
 }
 
+fn titled_opening(plots: usize, title: &str) -> String {
+    format!("{}{}</title>\n", opening(plots), title.render().into_string())
+}
+
 fn axes(svg: &mut String, x: &Scale, y: &Scale) {
     for mark in x.marks() {
         let at = x.place(mark);
@@ -173,7 +179,7 @@ fn axes(svg: &mut String, x: &Scale, y: &Scale) {
     let _ = writeln!(
         svg,
         "<text x=\"18\" y=\"{middle:.1}\" text-anchor=\"middle\" transform=\"rotate(-90 18 {middle:.1})\">{}</text>",
-        escape(y.axis.label)
+        y.axis.label.render().into_string()
     );
 }
 
@@ -231,17 +237,14 @@ fn rule(svg: &mut String, from: (f64, f64), to: (f64, f64), opacity: f64) {
 }
 
 pub fn text(svg: &mut String, at: (f64, f64), anchor: &str, text: &str) {
-    let _ = writeln!(svg, "<text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"{anchor}\">{}</text>", at.0, at.1, escape(text));
+    let escaped = text.render().into_string();
+    let _ = writeln!(svg, "<text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"{anchor}\">{escaped}</text>", at.0, at.1);
 }
 
 /// Without the digits that come from rounding errors.
 fn label(value: f64) -> String {
     let rounded = (value * 1e6).round() / 1e6;
     format!("{rounded}")
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 #[cfg(test)]
