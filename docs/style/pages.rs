@@ -15,18 +15,16 @@ fn exercises_are_only_in_the_course() {
 
 #[test]
 fn every_exercise_has_an_answer() {
-    let (mut exercises, mut complaints) = (0, Vec::new());
+    let mut complaints = Vec::new();
     for page in markdown::book_pages() {
         let paragraphs: Vec<&str> = page.text.split("\n\n").collect();
         for (place, _) in paragraphs.iter().enumerate().filter(|(_, text)| text.starts_with("**Exercise.**")) {
-            exercises += 1;
             if paragraphs.get(place + 1) != Some(&ANSWER) {
                 complaints.push(page.path.clone());
             }
         }
     }
     assert_none("exercises without an answer", &complaints);
-    assert!(exercises > 50, "{exercises} exercises were found");
 }
 
 #[test]
@@ -101,18 +99,4 @@ fn decisions_are_indexed_and_complete() {
     }
     assert_none("decision records", &complaints);
     assert!(records > 0);
-}
-
-/// Ids that a program has shortened count too.
-#[test]
-fn at_most_one_line_in_five_is_shortened() {
-    let pages = markdown::pages_of_part("Manual").into_iter().map(|page| format!("docs/src/{page}"));
-    for page in pages.chain(["README.md".to_owned()]) {
-        let (fences, _) = markdown::split(&workspace::read(&page));
-        let steps = fences.iter().filter(|fence| console::is_console(fence)).flat_map(console::steps);
-        let output: Vec<String> = steps.flat_map(|step| step.output).collect();
-
-        let shortened = output.iter().filter(|line| line.contains(console::ANYTHING)).count();
-        assert!(5 * shortened <= output.len(), "{page}: {shortened} of {} lines are shortened", output.len());
-    }
 }

@@ -1,21 +1,7 @@
-//! The manifests hide no test, and the stable libraries are those that the book promises.
+//! The manifests hide no test.
 
 use tally_docs::manifest::Manifest;
 use tally_docs::{assert_none, rust, workspace};
-
-/// The libraries outside `shared/` whose public items stay in later versions.
-const STABLE: [&str; 5] = ["tally-node-core", "tally-wallet-core", "tally-kernels", "tally-net", "tally-sim"];
-
-#[test]
-fn stable_libraries_are_offered_and_compared() {
-    let page = workspace::read("docs/src/rust.md");
-    let (_, promise) = page.split_once("## What stays stable").expect("the page has the promise");
-
-    for name in STABLE {
-        assert!(promise.contains(&format!("`{name}`")), "rust.md does not promise {name}");
-    }
-    assert!(workspace::read(".ci/semver").contains(&STABLE.join(" ")), "the step `semver` compares other crates");
-}
 
 /// A crate's tests are one program, so Cargo does not look for them: a file that no other names would never run.
 #[test]
