@@ -3,7 +3,7 @@
 //! This crate is the inside of the tests. Its API may change in any version.
 //!
 //! The book itself is `docs/src` (mdBook); this crate builds no part of it. Its tests read the repository as text and run the built programs:
-//! `tests` compares the book with the programs, and `style` checks what CONTRIBUTING.md asks for.
+//! `style` checks the prose and what CONTRIBUTING.md asks for, and `tests` the command lines and `docs/build`.
 //!
 //! What it forbids: being imported by anything but tests.
 //!

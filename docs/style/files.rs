@@ -102,3 +102,38 @@ fn copies_in_the_python_package_are_current() {
         assert!(is_current, "the files differ; run: cp {original} {copy}");
     }
 }
+
+/// Where the files below `folder` have one of these texts, also in a string or a comment. Tests may have them.
+fn occurrences(folder: &str, extension: &str, texts: &[&str]) -> Vec<String> {
+    let mut found = Vec::new();
+    for file in workspace::files(folder, &[extension]).iter().filter(|file| !file.path.contains("/tests/")) {
+        // The namespace of SVG looks like an address, but nothing is loaded from there.
+        let source = file.text.replace("http://www.w3.org/2000/svg", "");
+        let present = texts.iter().filter(|text| source.contains(*text));
+        found.extend(present.map(|text| format!("{}: {text}", file.path)));
+    }
+    found
+}
+
+#[test]
+fn scripts_never_write_html_or_name_other_sites() {
+    let texts =
+        ["innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "new Function", "http:", "https:"];
+    assert_none("scripts that could run or load foreign code", &occurrences("testnet", "js", &texts));
+}
+
+/// So a simulated network can use the same page, and the playground works offline.
+#[test]
+fn the_shared_page_needs_no_server() {
+    let mut complaints = occurrences("testnet/ui", "js", &["fetch(", "EventSource", "/api/", "X-Tally-Token"]);
+    complaints.extend(occurrences("testnet/course/playground", "js", &["fetch("]));
+    assert_none("scripts that call a server", &complaints);
+}
+
+/// The last digits of these functions differ between machines, and with them a world could take another course. Only
+/// the formulas of labs use them.
+#[test]
+fn worlds_use_no_platform_dependent_functions() {
+    let calls = [".sin(", ".cos(", ".atan(", ".exp(", ".exp2(", ".ln(", ".log2(", ".powf(", ".powi("];
+    assert_none("functions whose results depend on the machine", &occurrences("testnet/sim/src", "rs", &calls));
+}

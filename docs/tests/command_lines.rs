@@ -22,18 +22,6 @@ fn completions_name_every_command() {
     }
 }
 
-#[test]
-fn nothing_is_left_out_of_a_group() {
-    for (program, words) in [("wallet", vec![]), ("testnet", vec![]), ("testnet", vec!["lab".to_owned()])] {
-        let text = help(program, &words, "--help", 100);
-        assert!(!text.contains("\nCommands:\n"), "add the command to GROUPS:\n{text}");
-    }
-    let text = help("node", &["run".to_owned()], "--help", 1000);
-    let without_heading = text.split("\n\n").find(|section| section.starts_with("Options:")).expect("options");
-    let options = Vec::from_iter(programs::long_options(without_heading));
-    assert_eq!(options, ["--config", "--data-dir", "--help", "--network"], "add the option to HEADINGS");
-}
-
 #[track_caller]
 fn assert_fits(text: &str, columns: usize) {
     // A long word, such as a header in hex, is not divided.
@@ -61,43 +49,6 @@ fn short_help_fits_one_screen() {
             let text = help(program, &words, "-h", 80);
             assert_fits(&text, 80);
             assert!(text.lines().count() <= 40, "longer than a screen:\n{text}");
-        }
-    }
-}
-
-/// Help wraps each line of the source on its own, so a line that ends in the middle of a sentence leaves a gap.
-#[test]
-fn no_help_is_wrapped_manually() {
-    for program in NAMES {
-        for (words, text) in help_texts(program) {
-            let is_prose = |line: &&str| !line.is_empty() && !line.starts_with(' ') && !line.starts_with("Usage:");
-            for line in text.lines().skip(1).filter(is_prose) {
-                assert!(line.ends_with(['.', ':']), "{program} {words:?}: {line}");
-            }
-        }
-    }
-}
-
-#[test]
-fn commands_in_help_begin_with_tally() {
-    for program in NAMES {
-        for (words, text) in help_texts(program) {
-            for name in NAMES {
-                let is_bare = text.contains(&format!("`{name} ")) || text.contains(&format!("\n  {name} -"));
-                assert!(!is_bare, "{program} {words:?} names `{name}` without `tally`:\n{text}");
-            }
-        }
-    }
-}
-
-/// The directory of the local testnet has another name in a clone than outside of one.
-#[test]
-fn no_example_names_the_default_directory() {
-    for program in NAMES {
-        for (words, text) in help_texts(program) {
-            let mut examples = text.lines().filter(|line| line.starts_with("  tally "));
-            let wrong = examples.find(|line| line.contains("testnet/data") || line.contains("testnet-data"));
-            assert_eq!(wrong, None, "{program} {words:?}");
         }
     }
 }

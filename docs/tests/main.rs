@@ -1,10 +1,4 @@
-//! Compares the book with the programs and the source. `../style` has the checks of style.
+//! What the command lines of all programs and the script `docs/build` do. `../style` has the checks of prose.
 
-mod architecture;
-mod book;
-mod checks;
 mod command_lines;
-mod examples;
-mod manifests;
-mod reference;
 mod site;

@@ -1,45 +1,12 @@
-//! The book as a site with the playground in it: the scenes that it shows, and the script `docs/build`.
+//! The script `docs/build`, which makes a site of the book and the playground.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-use tally_docs::{markdown, workspace};
+use tally_docs::workspace;
 use tally_testing::isolated;
 use tally_testing::unix::add_tool;
-
-/// The titles of links that the site shows as players, such as `#scene=fork`, from the pages that `choose` accepts.
-fn players(choose: impl Fn(&str) -> bool) -> BTreeSet<String> {
-    let pages = markdown::book_pages().into_iter().filter(|page| choose(&page.path));
-    let titles = pages.flat_map(|page| {
-        let (_, prose) = markdown::split(&page.text);
-        prose.iter().flat_map(|(_, line)| markdown::titled_links(line)).map(|(_, title)| title).collect::<Vec<_>>()
-    });
-    titles.filter(|title| title.starts_with('#')).collect()
-}
-
-/// What stands between `before` and the next quotation mark, in all files of a folder.
-fn quoted(folder: &str, extension: &str, before: &str) -> BTreeSet<String> {
-    let files = workspace::files(folder, &[extension]);
-    let ends = files.iter().flat_map(|file| file.text.split(before).skip(1));
-    ends.filter_map(|rest| rest.split_once('"')).map(|(name, _)| name.to_owned()).collect()
-}
-
-#[test]
-fn the_book_shows_every_scene() {
-    let scenes = ["\n    id: \"", "= { id: \""].map(|before| quoted("testnet/ui/src/page", "js", before));
-    let scenes = &scenes[0] | &scenes[1];
-    assert!(scenes.contains("fork"), "{scenes:?}");
-    let scenes: BTreeSet<String> = scenes.iter().map(|scene| format!("#scene={scene}")).collect();
-    let is_scene = |title: &String| title.starts_with("#scene=");
-    let listed: BTreeSet<String> =
-        players(|page| page.ends_with("/playground.md")).into_iter().filter(is_scene).collect();
-    assert_eq!(listed, scenes, "the manual lists other scenes than the playground has");
-    let shown: BTreeSet<String> =
-        players(|page| !page.ends_with("/playground.md")).into_iter().filter(is_scene).collect();
-    assert_eq!(shown, scenes, "the chapters show other scenes than the playground has");
-}
 
 /// A machine with few programs: the test decides whether `mdbook` is one of them.
 struct Machine {

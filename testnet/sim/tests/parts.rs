@@ -1,8 +1,6 @@
 //! The parts of a world by themselves.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::Path;
 
 use tally_node_core::input::Random;
 use tally_primitives::units::Timestamp;
@@ -141,28 +139,6 @@ fn latencies_and_partitions_are_symmetric() {
     assert!((5..=50).contains(&latency.between(1, 3)));
     let partition = Partition { second_part: vec![1], kind: PartitionKind::Break };
     assert!(partition.separates(0, 1) && partition.separates(1, 2) && !partition.separates(0, 2));
-}
-
-/// The last digits of these functions differ between machines, and with them a world could take another course. Only
-/// the formulas of labs use them.
-#[test]
-fn worlds_use_no_platform_dependent_functions() {
-    const FORBIDDEN: [&str; 9] = [".sin(", ".cos(", ".atan(", ".exp(", ".exp2(", ".ln(", ".log2(", ".powf(", ".powi("];
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut files = 0;
-    for directory in [source.clone(), source.join("network"), source.join("world")] {
-        for entry in fs::read_dir(directory).expect("a directory") {
-            let path = entry.expect("an entry").path();
-            let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
-            if !is_hidden && path.extension().is_some_and(|extension| extension == "rs") {
-                let text = fs::read_to_string(&path).expect("text");
-                let found = FORBIDDEN.iter().find(|function| text.contains(**function));
-                assert_eq!(found, None, "{}", path.display());
-                files += 1;
-            }
-        }
-    }
-    assert!(files > 15, "{files} files");
 }
 
 const GLOBE: Globe = Globe {

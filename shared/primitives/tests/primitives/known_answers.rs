@@ -135,15 +135,11 @@ fn merkle_trees_have_the_known_roots() {
 fn built_in_networks_have_the_known_genesis() {
     let answers = answers("genesis");
     assert_eq!(answers.len(), 3);
-    let page = include_str!("../../../../docs/src/networks.md");
     for words in answers {
         let [name, block, hash] = words[..] else { panic!("{words:?}") };
         let params = Params::by_name(name).expect("it is built in");
         assert_eq!(hex::encode(params.genesis().to_bytes()), block, "{name}");
         assert_eq!(params.genesis_hash().to_string(), hash, "{name}");
-        for fact in [hash.to_owned(), format!("{:#010x}", params.magic), params.genesis_message] {
-            assert!(page.contains(&format!("`{fact}`")), "networks.md does not have {fact}");
-        }
     }
 }
 

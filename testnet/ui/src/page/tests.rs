@@ -21,26 +21,6 @@ fn scripts_have_different_names() {
 }
 
 #[test]
-fn scripts_never_write_html() {
-    for Script { name, text } in scripts() {
-        for word in [
-            "innerHTML",
-            "outerHTML",
-            "insertAdjacentHTML",
-            "document.write",
-            "eval(",
-            "new Function",
-            "http://",
-            "https://",
-        ] {
-            // The namespace of SVG looks like an address, but nothing is loaded from there.
-            let text = text.replace("http://www.w3.org/2000/svg", "");
-            assert!(!text.contains(word), "{name} has {word}");
-        }
-    }
-}
-
-#[test]
 fn every_element_that_scripts_need_exists() {
     let page = content().into_string();
     for Script { name, text } in scripts() {
@@ -50,14 +30,4 @@ fn every_element_that_scripts_need_exists() {
         }
     }
     assert!(!page.contains("style=") && !page.contains("onclick"), "the content security policy forbids both");
-}
-
-/// So a simulated network can use the same page.
-#[test]
-fn no_script_knows_where_the_network_is() {
-    for Script { name, text } in scripts() {
-        for word in ["fetch(", "EventSource", "/api/", "X-Tally-Token"] {
-            assert!(!text.contains(word), "{name} has {word}");
-        }
-    }
 }

@@ -53,22 +53,3 @@ fn an_id_belongs_to_one_element() {
     ids.sort_unstable();
     assert_eq!(ids.windows(2).find(|pair| pair[0] == pair[1]), None);
 }
-
-#[test]
-fn scripts_never_write_html_and_load_nothing() {
-    for (name, text) in files("js") {
-        for word in [
-            "innerHTML",
-            "outerHTML",
-            "insertAdjacentHTML",
-            "document.write",
-            "eval(",
-            "new Function",
-            "fetch(",
-            "http:",
-            "https:",
-        ] {
-            assert!(!text.contains(word), "{name} has {word}");
-        }
-    }
-}

@@ -8,7 +8,7 @@ use tally_docs::programs::{COMMANDS, help_texts};
 use tally_docs::workspace;
 use tally_rpc::methods::{Group, METHODS};
 
-const WRITE: &str = "WRITE_REFERENCE=1 cargo test --workspace --test docs reference";
+const WRITE: &str = "WRITE_REFERENCE=1 cargo test -p tally-docs --test style reference";
 
 /// An option that this many commands have is explained once.
 const SHARED_BY: usize = 3;

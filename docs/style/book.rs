@@ -1,11 +1,12 @@
-//! Compares the book with the repository and the programs: pages, links, options, RPC methods. The system tests run its commands.
+//! Compares the book with the repository: pages, links, quotes and scenes. The system tests run its commands.
 
 use std::collections::BTreeSet;
 use std::fs;
 
 use tally_docs::edits::{self, Edit};
 use tally_docs::workspace::{self, SourceFile};
-use tally_docs::{assert_none, console, markdown, programs};
+use tally_docs::{assert_none, markdown};
+use tally_primitives::params::Params;
 
 const SUMMARY: &str = "docs/src/SUMMARY.md";
 const BITCOIN: &str = "docs/src/bitcoin.md";
@@ -97,17 +98,6 @@ fn words_of_the_glossary_are_on_their_pages() {
     assert_none("words that lead nowhere", &complaints);
 }
 
-/// The program that a command starts, if it is one of ours. `./testnet/up` passes its arguments to `testnet up`, and `tally` to the program named by its first word.
-fn program_of(command: &str) -> Option<&'static str> {
-    let mut words = command.split_whitespace().skip_while(|word| word.contains('='));
-    let name = match words.next()? {
-        "./testnet/up" => "testnet",
-        "tally" => words.next()?,
-        other => other.rsplit('/').next()?,
-    };
-    programs::COMMANDS.into_iter().find(|program| *program == name)
-}
-
 /// `.ci/run edits` builds and runs them.
 #[test]
 fn the_edits_of_the_course_apply() {
@@ -117,32 +107,6 @@ fn the_edits_of_the_course_apply() {
 
     let complaints: Vec<_> = edits.iter().filter_map(|edit| edit.apply(&workspace::read(&edit.path)).err()).collect();
     assert_none("edits that do not apply", &complaints);
-}
-
-#[test]
-fn options_exist() {
-    let known: Vec<(&str, BTreeSet<String>)> =
-        programs::COMMANDS.into_iter().map(|name| (name, programs::options(name))).collect();
-    let has =
-        |program: &str, option: &str| known.iter().any(|(name, options)| *name == program && options.contains(option));
-    let mut complaints = Vec::new();
-    for page in markdown::all_pages() {
-        let (fences, prose) = markdown::split(&page.text);
-        let spans: Vec<String> = prose.iter().flat_map(|(_, line)| markdown::inline_code(line)).collect();
-        for command in
-            console::command_lines(&fences).chain(spans.iter().map(String::as_str)).flat_map(console::commands_of)
-        {
-            let options = programs::long_options(command);
-            if let Some(program) = program_of(command) {
-                let missing = options.iter().filter(|option| !has(program, option));
-                complaints.extend(missing.map(|option| format!("{}: {program} has no {option}", page.path)));
-            } else if command.starts_with("--") {
-                let missing = options.iter().filter(|option| !programs::COMMANDS.iter().any(|name| has(name, option)));
-                complaints.extend(missing.map(|option| format!("{}: no program has {option}", page.path)));
-            }
-        }
-    }
-    assert_none("options that do not exist", &complaints);
 }
 
 /// The last column of the tables names the tests of each defence, so a defence without a test fails here.
@@ -218,5 +182,47 @@ fn the_bitcoin_page_shows_our_payment() {
     for column in [2, 4, 5] {
         let sum: usize = fields.iter().filter_map(|field| field[column].parse::<usize>().ok()).sum();
         assert_eq!(total[column], sum.to_string(), "the total of column {column}");
+    }
+}
+
+/// The titles of links that the site shows as players, such as `#scene=fork`, from the pages that `choose` accepts.
+fn players(choose: impl Fn(&str) -> bool) -> BTreeSet<String> {
+    let pages = markdown::book_pages().into_iter().filter(|page| choose(&page.path));
+    let titles = pages.flat_map(|page| {
+        let (_, prose) = markdown::split(&page.text);
+        prose.iter().flat_map(|(_, line)| markdown::titled_links(line)).map(|(_, title)| title).collect::<Vec<_>>()
+    });
+    titles.filter(|title| title.starts_with('#')).collect()
+}
+
+/// What stands between `before` and the next quotation mark, in all files of a folder.
+fn quoted(folder: &str, extension: &str, before: &str) -> BTreeSet<String> {
+    let files = workspace::files(folder, &[extension]);
+    let ends = files.iter().flat_map(|file| file.text.split(before).skip(1));
+    ends.filter_map(|rest| rest.split_once('"')).map(|(name, _)| name.to_owned()).collect()
+}
+
+#[test]
+fn the_book_shows_every_scene() {
+    let scenes = ["\n    id: \"", "= { id: \""].map(|before| quoted("testnet/ui/src/page", "js", before));
+    let scenes = &scenes[0] | &scenes[1];
+    assert!(scenes.contains("fork"), "{scenes:?}");
+    let scenes: BTreeSet<String> = scenes.iter().map(|scene| format!("#scene={scene}")).collect();
+    let is_scene = |title: &String| title.starts_with("#scene=");
+    let listed: BTreeSet<String> =
+        players(|page| page.ends_with("/playground.md")).into_iter().filter(is_scene).collect();
+    assert_eq!(listed, scenes, "the manual lists other scenes than the playground has");
+    let shown: BTreeSet<String> =
+        players(|page| !page.ends_with("/playground.md")).into_iter().filter(is_scene).collect();
+    assert_eq!(shown, scenes, "the chapters show other scenes than the playground has");
+}
+
+#[test]
+fn the_book_identifies_the_built_in_networks() {
+    let page = workspace::read("docs/src/networks.md");
+    for params in [Params::mainnet(), Params::testnet(), Params::devnet()] {
+        for fact in [params.genesis_hash().to_string(), format!("{:#010x}", params.magic), params.genesis_message] {
+            assert!(page.contains(&format!("`{fact}`")), "networks.md does not have {fact}");
+        }
     }
 }

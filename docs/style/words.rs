@@ -2,9 +2,8 @@
 //! them.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::Path;
 
+use tally_docs::workspace;
 use tally_stage::view_model::missions::MISSIONS;
 use tally_testnet_core::languages::FILES;
 
@@ -16,22 +15,11 @@ const WITHOUT_KEYS: [&str; 4] = ["en.js", "de.js", "tests.rs", "node_files.rs"];
 
 /// The scripts of all pages, and the programs that print texts: their files below `testnet`, without tests.
 fn sources() -> Vec<(String, String)> {
-    let testnet = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    // A network may be running there, and its files may belong to another user.
-    let data = testnet.join("data");
-
     let mut found = Vec::new();
-    let mut folders = vec![testnet];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).expect("a folder") {
-            let path = entry.expect("a file").path();
-            let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-            let is_source = !name.starts_with('.') && [".js", ".rs"].iter().any(|extension| name.ends_with(extension));
-            if path != data && path.is_dir() && !["tests", "target", "student"].contains(&&*name) {
-                folders.push(path);
-            } else if is_source && !WITHOUT_KEYS.contains(&&*name) {
-                found.push((name, fs::read_to_string(path).expect("text")));
-            }
+    for file in workspace::files("testnet", &["js", "rs"]) {
+        let (_, name) = file.path.rsplit_once('/').expect("a file in a folder");
+        if !file.path.contains("/tests/") && !file.path.contains("/student/") && !WITHOUT_KEYS.contains(&name) {
+            found.push((name.to_owned(), file.text));
         }
     }
     found
@@ -41,7 +29,8 @@ fn sources() -> Vec<(String, String)> {
 /// if no part of it is computed. Only missions compute theirs.
 #[test]
 fn texts_and_their_uses_agree() {
-    let lines = FILES[0].1.lines().chain(include_str!("../../course/class/page/en.js").lines());
+    let of_phones = workspace::read("testnet/course/class/page/en.js");
+    let lines = FILES[0].1.lines().chain(of_phones.lines());
     let texts: BTreeSet<&str> = lines.filter_map(|line| line.trim().strip_prefix('"')?.split('"').next()).collect();
     let groups: BTreeSet<&str> = texts.iter().filter_map(|key| key.split('.').next()).collect();
     let about = ["task", "hint", "missing", "done"];
@@ -123,7 +112,7 @@ fn strings(script: &str) -> Vec<String> {
 
 /// The phones' scripts pass classes as arguments.
 fn are_classes_of_phones(string: &str) -> bool {
-    let styles = include_str!("../../course/class/page/join.css");
+    let styles = workspace::read("testnet/course/class/page/join.css");
     string.split(' ').all(|word| styles.contains(&format!(".{word}")))
 }
 
