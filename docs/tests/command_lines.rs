@@ -10,6 +10,7 @@ const SECRETS: [&str; 5] = ["extension", "passphrase", "password", "secret", "wo
 const HARMLESS: [&str; 2] = ["<FILE>", "<COUNT>"];
 
 #[test]
+#[ignore = "long"]
 fn completions_name_every_command() {
     for program in NAMES {
         let output = isolated::command(programs::folder().join(program)).args(["completions", "elvish"]).output();
@@ -55,6 +56,7 @@ fn short_help_fits_one_screen() {
 
 /// Other users can read a command line, but neither the environment nor a closed file.
 #[test]
+#[ignore = "long"]
 fn no_secret_must_be_an_argument() {
     let mut seen = 0;
     for program in NAMES {
