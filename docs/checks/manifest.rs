@@ -83,6 +83,13 @@ impl Manifest {
         self.table.get("lints").and_then(|lints| lints.get("workspace")).and_then(Value::as_bool) == Some(true)
     }
 
+    /// Whether Rust's test harness, which runs each `#[test]`, is in the target of this kind (`test`, `bin`) and name.
+    pub fn has_harness(&self, kind: &str, name: &str) -> bool {
+        let mut targets = self.table.get(kind).and_then(Value::as_array).into_iter().flatten();
+        let target = targets.find(|target| target.get("name").and_then(Value::as_str) == Some(name));
+        target.and_then(|target| target.get("harness")?.as_bool()).unwrap_or(true)
+    }
+
     fn required_edges(&self) -> Vec<String> {
         let is_optional = |value: &Value| value.get("optional").and_then(Value::as_bool) == Some(true);
         let dependencies = self.dependencies("dependencies");
