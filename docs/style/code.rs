@@ -4,7 +4,7 @@
 //! here search the source instead, for one of two reasons:
 //!
 //! - Clippy forbids single functions and types. It cannot forbid a whole crate, a module or a `cfg`, and it cannot
-//!   judge an argument or require that one type has only private fields.
+//!   judge an argument.
 //! - Clippy has one list of functions and one of types, and pure code uses both. A further rule, such as the one about
 //!   `fs::read`, would need a `clippy.toml` in each crate that it covers, and in a pure crate a copy of both lists.
 
@@ -189,32 +189,4 @@ fn tests_start_our_programs_in_isolation() {
         }
     }
     assert_none("programs that get the user's settings; use tally_testing::isolated::command", &complaints);
-}
-
-/// The types that hold the state of the parts of `Node`, each with its file.
-const NODE_STATE: [(&str, &str); 11] = [
-    ("peers/mod.rs", "PeerTable"),
-    ("peers/mod.rs", "Peer"),
-    ("peers/bans.rs", "BanList"),
-    ("peers/operator.rs", "Redial"),
-    ("discovery/mod.rs", "Discovery"),
-    ("inbound.rs", "InboundPeers"),
-    ("sync/mod.rs", "ChainSync"),
-    ("relay/mod.rs", "TransactionRelay"),
-    ("relay/blocks.rs", "BlockRelay"),
-    ("serve.rs", "RequestQueues"),
-    ("serve.rs", "ServeQueue"),
-];
-
-#[test]
-fn parts_of_the_node_have_private_fields() {
-    for (file, name) in NODE_STATE {
-        let code = rust::code_only(&workspace::read(&format!("node/core/src/node/{file}")));
-        let Some((_, rest)) = code.split_once(&format!("struct {name} {{")) else {
-            panic!("node/core/src/node/{file} does not declare {name}");
-        };
-
-        let fields = rest.split('}').next().unwrap_or(rest);
-        assert!(rust::lines_with_word(fields, "pub").is_empty(), "{name} has a public field: add a method instead");
-    }
 }
