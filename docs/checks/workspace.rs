@@ -25,6 +25,18 @@ pub struct SourceFile {
     pub text: String,
 }
 
+/// The lines that begin the unit tests at the end of a Rust file.
+pub const UNIT_TESTS: &str = "#[cfg(test)]\nmod tests {\n";
+
+impl SourceFile {
+    /// This file up to its unit tests. Nothing is left of a file that belongs to the tests.
+    pub fn without_tests(&self) -> SourceFile {
+        let is_test = self.path.split('/').any(|part| part == "tests" || part == "tests.rs");
+        let end = if is_test { 0 } else { self.text.find(UNIT_TESTS).unwrap_or(self.text.len()) };
+        SourceFile { path: self.path.clone(), text: self.text[..end].to_owned() }
+    }
+}
+
 /// The root of the repository: the folder above `docs`.
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("docs has a parent folder").to_path_buf()

@@ -93,8 +93,8 @@ fn one_module_knows_operating_systems() {
     let mut complaints = Vec::new();
     for file in files_under(PROGRAM_LINT) {
         // Tests run on Linux.
-        if !file.path.starts_with(SYSTEM_MODULE) && !file.path.ends_with("tests.rs") {
-            complaints.extend(uses(&file, SYSTEM_WORDS));
+        if !file.path.starts_with(SYSTEM_MODULE) {
+            complaints.extend(uses(&file.without_tests(), SYSTEM_WORDS));
         }
     }
     assert_none("code for one operating system outside tally_process::system", &complaints);
@@ -105,8 +105,8 @@ fn programs_read_whole_files_with_a_limit() {
     let mut complaints = Vec::new();
     for file in files_under(PROGRAM_LINT) {
         // That module reads only what the kernel writes.
-        if !file.path.starts_with(SYSTEM_MODULE) && !file.path.contains("tests") {
-            complaints.extend(uses(&file, ["fs::read", "fs::read_to_string"]));
+        if !file.path.starts_with(SYSTEM_MODULE) {
+            complaints.extend(uses(&file.without_tests(), ["fs::read", "fs::read_to_string"]));
         }
     }
     assert_none("reads without a limit (use tally_process::files::read)", &complaints);
@@ -148,9 +148,9 @@ fn the_consensus_rules_keep_no_state() {
 #[test]
 fn the_wallet_library_does_not_know_its_program() {
     let mut complaints = Vec::new();
-    for file in workspace::files("wallet/src", &["rs"]) {
+    for file in workspace::files("wallet/src", &["rs"]).iter().map(SourceFile::without_tests) {
         let is_program = file.path.starts_with(WALLET_PROGRAM) || file.path == "wallet/src/main.rs";
-        if is_program || file.path.ends_with("tests.rs") || file.path.contains("/tests/") {
+        if is_program {
             continue;
         }
         complaints.extend(uses(&file, WALLET_PROGRAM_WORDS));
@@ -178,10 +178,9 @@ fn one_module_of_the_control_room_imports_the_class() {
 fn tests_start_our_programs_in_isolation() {
     let ours = ["CARGO_BIN_EXE_", "path_of(", "programs()", "programs::folder"];
     let mut complaints = Vec::new();
-    for file in
-        workspace::rust_files().iter().filter(|file| file.path.contains("tests/") || file.path.ends_with("tests.rs"))
-    {
-        for (index, line) in file.text.lines().enumerate() {
+    for file in workspace::rust_files() {
+        let lines_before_tests = file.without_tests().text.lines().count();
+        for (index, line) in file.text.lines().enumerate().skip(lines_before_tests) {
             let started = line.split_once("Command::new(").map_or("", |(_, rest)| rest);
             if ours.iter().any(|program| started.contains(program)) {
                 complaints.push(format!("{}:{}", file.path, index + 1));

@@ -1,6 +1,6 @@
 //! What holds for every file of the repository.
 
-use tally_docs::workspace::{self, IndexEntry};
+use tally_docs::workspace::{self, IndexEntry, SourceFile};
 use tally_docs::{assert_none, rust};
 use tally_testing::skip;
 
@@ -16,16 +16,18 @@ fn crates_and_modules_say_what_they_are() {
     assert_none("missing openings", &complaints);
 }
 
+/// The other checks take all that follows the start of the unit tests for a test.
 #[test]
-fn unit_tests_stand_in_their_own_file() {
+fn unit_tests_end_their_file() {
     let mut complaints = Vec::new();
     for file in workspace::rust_files() {
-        let code = rust::code_only(&file.text);
-        if code.lines().any(|line| line.trim_start().starts_with("mod tests {")) {
-            complaints.push(format!("{}: move `mod tests` to a sibling tests.rs", file.path));
+        let Some(start) = file.text.find(workspace::UNIT_TESTS) else { continue };
+        let code = rust::code_only(&file.text[start..]);
+        if code.split_once("\n}\n").is_some_and(|(_, after)| !after.trim().is_empty()) {
+            complaints.push(format!("{}: move `mod tests` to the end, or to a sibling tests.rs", file.path));
         }
     }
-    assert_none("inline tests", &complaints);
+    assert_none("code after unit tests", &complaints);
 }
 
 #[test]
@@ -106,7 +108,7 @@ fn copies_in_the_python_package_are_current() {
 /// Where the files below `folder` have one of these texts, also in a string or a comment. Tests may have them.
 fn occurrences(folder: &str, extension: &str, texts: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
-    for file in workspace::files(folder, &[extension]).iter().filter(|file| !file.path.contains("/tests/")) {
+    for file in workspace::files(folder, &[extension]).iter().map(SourceFile::without_tests) {
         // The namespace of SVG looks like an address, but nothing is loaded from there.
         let source = file.text.replace("http://www.w3.org/2000/svg", "");
         let present = texts.iter().filter(|text| source.contains(*text));

@@ -77,7 +77,7 @@ fn check_layers(layered: Layered, files: &[SourceFile]) -> Vec<String> {
     let level = |name: &str| map.iter().position(|module| module == name);
     let level_of_root = layered.first_above_parts.map(|name| level(name).expect("the map names that module"));
 
-    for file in files.iter().filter(|file| !file.path.ends_with("tests.rs") && !file.path.contains("/tests/")) {
+    for file in files.iter().map(SourceFile::without_tests) {
         let path = file.path[folder.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
         let Some(own) = path.split('/').next().and_then(level) else { continue };
 
@@ -112,6 +112,7 @@ fn every_kind_of_upward_import_is_found() {
     let files = [
         ("a/src/m/mod.rs", root),
         ("a/src/m/low.rs", "use crate::m::high;\nuse super::High;\nuse super::Whole;\nuse crate::high;"),
+        ("a/src/m/low/inline.rs", "#[cfg(test)]\nmod tests {\n    use crate::m::high;\n}"),
         ("a/src/m/low/tests.rs", "use crate::m::high;"),
         ("a/src/m/high.rs", "use super::{Whole, low};"),
     ];

@@ -10,16 +10,16 @@ use tally_testnet_core::languages::FILES;
 /// Names of files look like keys.
 const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"];
 
-/// The texts themselves, tests, and a list of file names such as `node.key`.
-const WITHOUT_KEYS: [&str; 4] = ["en.js", "de.js", "tests.rs", "node_files.rs"];
+/// The texts themselves, and a list of file names such as `node.key`.
+const WITHOUT_KEYS: [&str; 3] = ["en.js", "de.js", "node_files.rs"];
 
 /// The scripts of all pages, and the programs that print texts: their files below `testnet`, without tests.
 fn sources() -> Vec<(String, String)> {
     let mut found = Vec::new();
     for file in workspace::files("testnet", &["js", "rs"]) {
         let (_, name) = file.path.rsplit_once('/').expect("a file in a folder");
-        if !file.path.contains("/tests/") && !file.path.contains("/student/") && !WITHOUT_KEYS.contains(&name) {
-            found.push((name.to_owned(), file.text));
+        if !file.path.contains("/student/") && !WITHOUT_KEYS.contains(&name) {
+            found.push((name.to_owned(), file.without_tests().text));
         }
     }
     found
