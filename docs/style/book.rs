@@ -147,7 +147,7 @@ fn table_rows<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
     table.skip(2).map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
-/// `shared/consensus/tests/catalogue.rs` compares the catalogue's headings with the source.
+/// `catalogue.rs` compares the catalogue's headings with the source.
 #[test]
 fn every_rule_is_compared_with_bitcoin_core() {
     let catalogue = workspace::read("docs/src/rules.md");

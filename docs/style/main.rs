@@ -5,6 +5,7 @@
 
 mod architecture;
 mod book;
+mod catalogue;
 mod checks;
 mod code;
 mod crates;

@@ -2,8 +2,8 @@
 //!
 //! **What it is.** Pure functions: facts in, verdict out. Every rule of the catalogue has an ID ([`RuleId`]), one
 //! `check_*` function whose documentation starts with that ID, one variant of [`RuleError`], and tests named after it
-//! (`hdr_01_refuses_…`, `hdr_01_accepts_…`). `tests/catalogue.rs` proves that these sets, and the rule catalogue of the
-//! book, are the same.
+//! (`hdr_01_refuses_…`, `hdr_01_accepts_…`). `docs/style/catalogue.rs` proves that these sets, and the rule catalogue
+//! of the book, are the same.
 //!
 //! **What it forbids.** State (see `docs/style/code.rs`), input and output, a clock, randomness (see `clippy.toml`),
 //! floating point (the lint below). A rule that needs the time, the parent or the coins gets them as arguments. Its

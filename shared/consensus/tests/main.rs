@@ -1,6 +1,5 @@
-//! The consensus rules: examples, vectors from Bitcoin, and the catalogue of rules.
+//! The consensus rules: examples, and vectors from Bitcoin.
 
 mod asert;
 mod bitcoin_headers;
-mod catalogue;
 mod rules;

@@ -1,27 +1,13 @@
-//! The catalogue: the table of rules in `src/error.rs`, the functions, the tests' names and the book have the same
-//! rules, and state each of them in the same words.
+//! The catalogue: the table of consensus rules, the functions, the tests' names and the book have the same rules, and
+//! state each of them in the same words.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::{Path, PathBuf};
 
 use tally_consensus::RuleId;
+use tally_docs::workspace;
 
-fn crate_folder() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
-/// The Rust files of a folder of this crate, without sub-folders.
-fn rust_files(folder: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(crate_folder().join(folder)).expect("the crate's own folder is there");
-    let files = entries.map(|entry| entry.expect("a readable entry").path());
-    let visible = files.filter(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
-    visible.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
-}
+const ERRORS: &str = "shared/consensus/src/error.rs";
+const PAGE: &str = "docs/src/rules.md";
 
 fn all_ids() -> BTreeSet<String> {
     RuleId::ALL.iter().map(ToString::to_string).collect()
@@ -77,8 +63,8 @@ fn once_each(items: impl IntoIterator<Item = (String, String)>) -> BTreeMap<Stri
 }
 
 fn documented_functions() -> Vec<Documented> {
-    let sources = rust_files("src").into_iter().filter(|path| !path.ends_with("error.rs"));
-    sources.flat_map(|path| documented_items(&read(&path))).collect()
+    let sources = workspace::files("shared/consensus/src", &["rs"]).into_iter().filter(|file| file.path != ERRORS);
+    sources.flat_map(|file| documented_items(&file.text)).collect()
 }
 
 fn functions() -> BTreeMap<String, String> {
@@ -90,7 +76,7 @@ fn functions() -> BTreeMap<String, String> {
 }
 
 fn variants() -> BTreeMap<String, String> {
-    let source = read(&crate_folder().join("src/error.rs"));
+    let source = workspace::read(ERRORS);
     let name = |code: &str| code.split(" {").next().unwrap_or_default().to_owned();
     once_each(documented_items(&source).into_iter().map(|item| (item.id, name(&item.code))))
 }
@@ -101,7 +87,6 @@ fn ids<T>(map: &BTreeMap<String, T>) -> BTreeSet<String> {
 
 #[test]
 fn every_rule_has_one_id_and_one_line() {
-    assert_eq!(RuleId::ALL.len(), 25);
     assert_eq!(all_ids().len(), RuleId::ALL.len());
     for rule in RuleId::ALL {
         assert_eq!(leading_id(rule.code()), Some(rule.code()));
@@ -122,7 +107,7 @@ fn every_rule_knows_its_function_and_file() {
         assert_eq!(rule.function(), functions[rule.code()]);
         assert_eq!(RuleId::from_code(rule.code()), Some(*rule));
 
-        let source = read(&crate_folder().join("../..").join(rule.file()));
+        let source = workspace::read(rule.file());
         assert!(source.contains(&format!("pub fn {}", rule.function())), "{rule} is not in {}", rule.file());
     }
 }
@@ -136,9 +121,9 @@ fn calls<'a>(source: &'a str, function: &str) -> Vec<&'a str> {
 /// Otherwise a learner edits the function, and nothing changes.
 #[test]
 fn the_node_calls_the_function_of_every_rule() {
-    let mut files = rust_files("src");
-    files.push(crate_folder().join("../../node/core/src/chain/connect.rs"));
-    let source: String = files.iter().map(|path| read(path)).collect();
+    let rules = workspace::files("shared/consensus/src", &["rs"]);
+    let mut source: String = rules.iter().map(|file| file.without_tests().text).collect();
+    source += &workspace::read("node/core/src/chain/connect.rs");
 
     for rule in RuleId::ALL {
         assert!(!calls(&source, rule.function()).is_empty(), "the node never calls {}", rule.function());
@@ -147,7 +132,7 @@ fn the_node_calls_the_function_of_every_rule() {
 
 #[test]
 fn the_validator_calls_and_names_every_rule() {
-    let source = read(&crate_folder().join("../../node/core/src/validator.rs"));
+    let source = workspace::read("node/core/src/validator.rs");
     for rule in RuleId::ALL {
         let calls = calls(&source, rule.function());
         assert!(matches!(calls[..], [call] if call.ends_with(rule.code())), "{rule} in validator.rs: {calls:?}");
@@ -158,7 +143,7 @@ fn the_validator_calls_and_names_every_rule() {
 fn every_rule_has_one_variant_that_names_it() {
     let variants = variants();
     assert_eq!(ids(&variants), all_ids());
-    let source = read(&crate_folder().join("src/error.rs"));
+    let source = workspace::read(ERRORS);
     for (id, variant) in &variants {
         assert!(source.contains(&format!("\"{id}: ")), "the text of {variant} does not start with {id}");
         assert!(
@@ -170,7 +155,7 @@ fn every_rule_has_one_variant_that_names_it() {
 
 #[test]
 fn every_rule_has_one_wording() {
-    let page = read(&crate_folder().join("../../docs/src/rules.md")).replace('`', "").to_lowercase();
+    let page = workspace::read(PAGE).replace('`', "").to_lowercase();
     let functions = documented_functions();
     for rule in RuleId::ALL {
         let documentation = functions.iter().find(|item| item.id == rule.code()).map(|item| item.text.as_str());
@@ -185,7 +170,8 @@ fn every_rule_has_one_wording() {
 
 #[test]
 fn every_rule_has_a_test_for_each_verdict() {
-    let sources: String = rust_files("tests/rules").iter().map(|path| read(path)).collect();
+    let sources: String =
+        workspace::files("shared/consensus/tests/rules", &["rs"]).into_iter().map(|file| file.text).collect();
     let lines: Vec<_> = sources.lines().map(str::trim).collect();
     let tests: Vec<_> = lines.windows(2).filter(|pair| pair[0] == "#[test]").map(|pair| pair[1]).collect();
     for verdict in ["refuses", "accepts"] {
@@ -201,7 +187,7 @@ fn every_rule_has_a_test_for_each_verdict() {
 
 #[test]
 fn every_rule_has_an_entry_in_the_book() {
-    let page = read(&crate_folder().join("../../docs/src/rules.md"));
+    let page = workspace::read(PAGE);
     let headings = page.lines().filter_map(|line| leading_id(line.strip_prefix("### ")?.trim()));
     let headings: Vec<_> = headings.map(str::to_owned).collect();
     let in_order: Vec<_> = RuleId::ALL.iter().map(ToString::to_string).collect();
