@@ -46,7 +46,9 @@
 //! | `accept` | headers, blocks, proposals, and the operator's verdicts |
 //! | `load` | what a step reads |
 //! | `verify` | witnesses outside a step |
-//! | [`deployments`] | which changes of the rules are active |
+//! | [`deployments`] | which soft forks are active |
+//! | `filter_commitments` | the rule of the first soft fork: what a coinbase commits to |
+//! | [`unknown_signals`] | whether miners signal a soft fork that this node does not know |
 //! | [`query`] | questions about blocks, branches and filters |
 //! | [`review`] | what is wrong with a block |
 //!
@@ -62,6 +64,7 @@ pub mod coins;
 mod connect;
 pub mod deployments;
 mod error;
+mod filter_commitments;
 mod filter_reader;
 pub mod filters;
 pub mod ids;
@@ -75,6 +78,7 @@ pub mod review;
 pub mod signatures;
 pub mod store;
 mod tip;
+pub mod unknown_signals;
 mod verify;
 mod window;
 mod witnesses;
@@ -96,12 +100,14 @@ use crate::chain::active::ActiveChain;
 use crate::chain::candidates::Candidates;
 use crate::chain::catching_up::CatchingUp;
 use crate::chain::coins::CoinsCache;
-use crate::chain::deployments::Known;
+use crate::chain::deployments::WindowStatuses;
+use crate::chain::filter_commitments::RecentCommitments;
 use crate::chain::filter_reader::MadeFilters;
 use crate::chain::ids::{BlockIds, REMEMBERED_BLOCKS};
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::repair::Damage;
 use crate::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats};
+use crate::chain::unknown_signals::SignalWatch;
 use crate::chain::witnesses::Witnesses;
 use crate::chain::writes::Writes;
 use crate::input::{Recent, WallClock};
@@ -128,8 +134,11 @@ pub struct Chain {
     /// The ids of the last blocks that arrived.
     ids: Recent<BlockHash, REMEMBERED_BLOCKS, Arc<BlockIds>>,
     filters: MadeFilters,
-    /// About changes of the rules. Behind a lock, since templates are made while others share the chain.
-    known: Mutex<Known>,
+
+    // Caches about soft forks. They are behind locks, since templates are made while others share the chain.
+    window_statuses: Mutex<WindowStatuses>,
+    commitments: Mutex<RecentCommitments>,
+    signal_watch: Mutex<SignalWatch>,
 
     catching_up: CatchingUp,
     clock: WallClock,

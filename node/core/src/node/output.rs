@@ -9,8 +9,8 @@ use tally_rpc::events::Event;
 use tally_wire::peer_address::Target;
 use tally_wire::{InventoryItem, Message};
 
-use crate::chain::deployments::UnknownChange;
 use crate::chain::store::ChangeSet;
+use crate::chain::unknown_signals::UnknownChange;
 use crate::node::peers::connection::DisconnectReason;
 use crate::node::peers::peer::PeerId;
 

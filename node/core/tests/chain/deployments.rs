@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tally_consensus::RuleId;
 use tally_node_core::chain::ChainError;
-use tally_node_core::chain::deployments::UnknownChange;
 use tally_node_core::chain::store::memory::MemoryStore;
+use tally_node_core::chain::unknown_signals::UnknownChange;
 use tally_node_core::mempool::{Mempool, RelayPolicy};
 use tally_node_core::mining::BlockTemplate;
 use tally_node_core::testing::{self, TestChain, lock_of, mine_template, now, rich_key};

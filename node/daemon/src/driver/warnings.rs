@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tally_consensus::deployment::DeploymentStatus;
 use tally_node_core::chain::Chain;
-use tally_node_core::chain::deployments::UnknownChange;
+use tally_node_core::chain::unknown_signals::UnknownChange;
 use tally_node_core::node::Node;
 use tally_node_core::node::output::Warning;
 use tally_primitives::deployment::{Deployment, DeploymentState};
