@@ -26,7 +26,7 @@ use tally_primitives::units::{Amount, Height};
 /// A new rule must not judge old blocks, and nodes without it must be able to follow the chain. So it gets a beginning:
 /// 6. Add a [`RuleChange`] for it (several rules may share one), and name it in [`RuleId::change`].
 /// 7. Give each network a [`Deployment`] of the change, in `shared/primitives/src/params.rs`.
-/// 8. The chain calls the rule's function only for blocks for which the change is active (`Chain::is_active_above`).
+/// 8. The chain calls the rule's function only for blocks for which the change is active (`Chain::active_since`).
 ///
 /// [`Deployment`]: tally_primitives::deployment::Deployment
 macro_rules! rules {

@@ -79,11 +79,6 @@ impl Chain {
         (status.state == DeploymentState::Active).then_some(status.since)
     }
 
-    /// Whether the block above `parent` must obey the rules of a change.
-    pub fn is_active_above(&self, change: RuleChange, parent: EntryId) -> bool {
-        self.active_since(change, parent).is_some()
-    }
-
     /// The version of a block on the tip whose miner is ready for every change that this node knows.
     pub fn signalling_version(&self) -> u32 {
         let deployments = self.deployments().into_iter();
