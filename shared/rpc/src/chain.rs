@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::Address;
-use tally_primitives::deployment::DeploymentState;
+use tally_primitives::deployment::{Deployment, DeploymentState};
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, SetDigest, Txid};
 use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::{CompactTarget, Target, Work};
@@ -132,13 +132,13 @@ pub enum BlockTransactions {
 
 /// `getdeploymentinfo`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DeploymentsInfo<T = DeploymentInfo> {
+pub struct DeploymentsInfo {
     /// The block above which the states hold.
     pub hash: BlockHash,
     /// Its height.
     pub height: Height,
     /// The changes of the rules that the network can adopt, by name.
-    pub deployments: BTreeMap<String, T>,
+    pub deployments: BTreeMap<String, DeploymentInfo>,
 }
 
 /// How far a change of the rules is.
@@ -168,16 +168,42 @@ pub struct DeploymentInfo {
     pub statistics: SignalStatistics,
     /// Its blocks so far, `#` for one that signals and `-` for another.
     pub signalling: String,
+    /// What Bitcoin Core says. Only `getdeploymentinfo` has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bip9: Option<Bip9Info>,
 }
 
-/// All that `getdeploymentinfo` says about a change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FullDeploymentInfo {
-    /// What every version of the node says.
-    #[serde(flatten)]
-    pub info: DeploymentInfo,
-    /// What Bitcoin Core says.
-    pub bip9: Bip9Info,
+impl DeploymentInfo {
+    /// Describes a deployment that brings `rules`, and has had this `status` from the height `since`. `signals` has an
+    /// entry for each block of the window so far.
+    pub fn new(
+        deployment: &Deployment,
+        rules: impl Iterator<Item = impl ToString>,
+        status: DeploymentState,
+        since: Height,
+        signals: &[bool],
+    ) -> DeploymentInfo {
+        let height = match status {
+            DeploymentState::Active => Some(since),
+            DeploymentState::LockedIn => Some(since.saturating_add(deployment.window)),
+            _ => None,
+        };
+
+        DeploymentInfo {
+            kind: "bip8".to_owned(),
+            active: status == DeploymentState::Active,
+            height,
+            rules: rules.map(|rule| rule.to_string()).collect(),
+            bit: deployment.bit,
+            start_height: deployment.start,
+            end_height: deployment.end,
+            status,
+            since,
+            statistics: SignalStatistics::count(deployment, signals),
+            signalling: signal_marks(signals),
+            bip9: None,
+        }
+    }
 }
 
 /// How far a change is, with Bitcoin Core's names and meanings: for the named block itself, not for the one above it.
@@ -234,6 +260,23 @@ pub struct SignalStatistics {
     pub count: u32,
     /// Whether enough can still signal.
     pub possible: bool,
+}
+
+impl SignalStatistics {
+    /// Counts the signals of a window. `signals` has an entry for each of its blocks so far.
+    pub fn count(deployment: &Deployment, signals: &[bool]) -> SignalStatistics {
+        let Deployment { threshold, window, .. } = *deployment;
+        let elapsed = u32::try_from(signals.len()).unwrap_or(u32::MAX);
+        let count = signals.iter().copied().map(u32::from).sum();
+
+        let possible = threshold.saturating_sub(count) <= window.saturating_sub(elapsed);
+        SignalStatistics { period: window, threshold, elapsed, count, possible }
+    }
+}
+
+/// The field `signalling`: `#` for each block that signals, and `-` for each other one.
+pub fn signal_marks(signals: &[bool]) -> String {
+    signals.iter().map(|signals| if *signals { '#' } else { '-' }).collect()
 }
 
 /// One entry of `getchaintips`.

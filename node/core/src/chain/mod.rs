@@ -162,7 +162,7 @@ impl Chain {
         self.active.tip()
     }
 
-    pub(crate) fn tip_id(&self) -> EntryId {
+    pub fn tip_id(&self) -> EntryId {
         self.active.tip_id()
     }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tally_node_core::testing::params;
 use tally_node_core::testing::{self, BlockBuilder, allocations, outputs_of, pay_on, sealed, split};
 use tally_primitives::block::{Block, Header};
-use tally_primitives::deployment::DeploymentState;
+use tally_primitives::deployment::{Deployment, DeploymentState, RuleChange};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, MerkleRoot, Txid};
 use tally_primitives::params::Params;
@@ -106,6 +106,50 @@ fn new_rules_are_shown_until_they_apply() {
     assert!(template["default_filter_commitment"].as_str().unwrap().starts_with("66696c746572733a"), "{template}");
     let earlier: DeploymentsInfo = get(&node, "getdeploymentinfo", &[json!(first)]);
     assert_eq!(earlier.deployments["filter-commitments"].status, DeploymentState::Started);
+}
+
+#[test]
+fn bitcoin_cores_fields_describe_the_named_block() {
+    use DeploymentState::{Active, Defined, LockedIn, Started};
+    let deployment = Deployment {
+        name: RuleChange::FilterCommitments,
+        bit: 5,
+        start: Height::new(4),
+        end: Height::new(24),
+        threshold: 3,
+        window: 4,
+    };
+    let place = Place::new(&Params { deployments: vec![deployment], ..Params::clone(&params()) });
+    let node = place.start("node", &[]);
+
+    let mut infos = Vec::new();
+    for hash in node.generate(12) {
+        let all: DeploymentsInfo = get(&node, "getdeploymentinfo", &[json!(hash)]);
+        infos.push(all.deployments["filter-commitments"].bip9.clone().unwrap());
+    }
+
+    let states = Vec::from_iter(infos.iter().map(|info| (info.status, info.status_next)));
+    let expected = [
+        vec![(Defined, Defined); 2],
+        vec![(Defined, Started)],
+        vec![(Started, Started); 3],
+        vec![(Started, LockedIn)],
+        vec![(LockedIn, LockedIn); 3],
+        vec![(LockedIn, Active), (Active, Active)],
+    ];
+    assert_eq!(states, expected.concat());
+
+    let at = |height: usize| json!(infos[height - 1]);
+    let statistics = json!({ "period": 4, "threshold": 3, "elapsed": 2, "count": 2, "possible": true });
+    assert_eq!(
+        at(5),
+        json!({
+            "bit": 5, "min_activation_height": 0, "status": "started", "since": 4, "status_next": "started",
+            "statistics": statistics, "signalling": "##",
+        })
+    );
+    assert_eq!(at(11)["statistics"], json!({ "period": 4, "elapsed": 4, "count": 4 }));
+    assert_eq!(at(12), json!({ "min_activation_height": 0, "status": "active", "since": 12, "status_next": "active" }));
 }
 
 #[test]

@@ -1,13 +1,16 @@
 //! Tells the stage what happens in the network. The control room does the same for real nodes: it hears their events,
 //! and asks for what these leave out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use tally_consensus::deployment::DeploymentStatus;
+use tally_node_core::chain::Chain;
 use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::address::Address;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_rpc::chain::DeploymentInfo;
 use tally_sim::network::address::address_of;
 use tally_sim::play::{Person, Play};
 use tally_sim::world::news::{Item, News, What};
@@ -60,7 +63,7 @@ impl Stage {
         let chains = (0..self.nodes).filter_map(|node| play.world().node(node)).map(|node| node.chain());
         let chains = chains.filter(|chain| !chain.params().deployments.is_empty());
         if let Some(best) = chains.max_by_key(|chain| chain.tip().work) {
-            self.model.learn_rules(best.tip().height, &best.describe_deployments());
+            self.model.learn_rules(best.tip().height, &deployments(best));
         }
     }
 
@@ -211,7 +214,7 @@ impl Stage {
         }
         let report = Report {
             guests: Vec::new(),
-            deployments: running.chain().describe_deployments(),
+            deployments: deployments(running.chain()),
             height: tip.height,
             tip: tip.hash,
             mempool: running.mempool().len() as u64,
@@ -267,4 +270,14 @@ fn setup(play: &Play) -> Setup {
         links: play.links().iter().map(|(from, to)| Link { from: *from, to: *to }).collect(),
         wallets: play.people().iter().map(wallet).collect(),
     }
+}
+
+/// The network's deployments by name, as they are for the next block.
+fn deployments(chain: &Chain) -> BTreeMap<String, DeploymentInfo> {
+    let described = chain.deployment_progress(chain.tip_id()).map(|progress| {
+        let DeploymentStatus { state, since } = progress.status;
+        let info = DeploymentInfo::new(progress.deployment, progress.rules(), state, since, &progress.signals);
+        (progress.deployment.name.to_string(), info)
+    });
+    described.collect()
 }

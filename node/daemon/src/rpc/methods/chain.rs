@@ -19,9 +19,7 @@ use tally_primitives::pow::CompactTarget;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::arguments::Arguments;
-use tally_rpc::chain::{
-    BlockInfo, BlockTransactions, BlockchainInfo, DeploymentsInfo, HeaderInfo, SnapshotInfo, TxOut, TxOutSetInfo,
-};
+use tally_rpc::chain::{BlockInfo, BlockTransactions, BlockchainInfo, HeaderInfo, SnapshotInfo, TxOut, TxOutSetInfo};
 use tally_rpc::error::{MISC_ERROR, RpcError};
 use tally_rpc::transaction::TransactionInfo;
 
@@ -97,17 +95,6 @@ fn snapshot_warning(base: &SnapshotBase, verified: bool) -> String {
     format!(
         "this node began with a snapshot of block {height}: it has not verified the blocks up to there yet, and does not have their transactions"
     )
-}
-
-pub(super) async fn getdeploymentinfo(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let hash: Option<BlockHash> = arguments.optional("blockhash")?;
-    let info = context.ask(move |chain| {
-        let hash = hash.unwrap_or(chain.tip().hash);
-        let id = chain.index().find(&hash).ok_or(hash)?;
-        let height = chain.index().get(id).height;
-        Ok::<_, BlockHash>(DeploymentsInfo { hash, height, deployments: chain.describe_deployments_above(id) })
-    });
-    json_of(&info.await?.map_err(unknown_block)?)
 }
 
 /// Everything that the chain knows about a header. The caller must fill in `n_tx`, for which the block must be read.

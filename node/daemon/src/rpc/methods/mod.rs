@@ -11,6 +11,7 @@
 //! | `address` | the coins and the history of an address, for wallets |
 //! | `transaction_info` | a transaction as the answers show it |
 //! | `chain` | blocks, branches and the UTXO set |
+//! | `deployments` | how far the soft forks are |
 //! | `summaries` | what lists and drawings say about a block |
 //! | `lookup` | finds a transaction, and the coins that it spends |
 //! | `spenders` | which transaction has spent a coin, and which has lost a double spend |
@@ -28,6 +29,7 @@
 pub(crate) mod address;
 pub(crate) mod chain;
 mod check;
+pub(crate) mod deployments;
 pub(crate) mod fate;
 pub(crate) mod fees;
 pub(crate) mod forks;
@@ -69,7 +71,7 @@ pub(super) async fn call(context: &Context, name: &str, params: Params) -> Resul
         "getblockcount" => json_of(&c.node.chain_status()?.tip.height),
         "getblockhash" => chain::getblockhash(c, a).await,
         "getblockheader" => chain::getblockheader(c, a).await,
-        "getdeploymentinfo" => chain::getdeploymentinfo(c, a).await,
+        "getdeploymentinfo" => deployments::getdeploymentinfo(c, a).await,
         "getchaintips" => json_of(&c.ask(Chain::tips).await?),
         "getforks" => forks::getforks(c).await,
         "getdifficulty" => json_of(&chain::difficulty(&c.params, c.node.chain_status()?.tip.bits)),

@@ -23,6 +23,7 @@ use super::{App, Asked, forks};
 use crate::driver::Core;
 use crate::rpc::Context;
 use crate::rpc::methods::chain::difficulty;
+use crate::rpc::methods::deployments::describe_deployments;
 use crate::rpc::methods::mining::{HASH_RATE_BLOCKS, hash_rate};
 use crate::rpc::methods::network::count_peers;
 use crate::rpc::methods::summaries::{BlockId, summary};
@@ -154,7 +155,7 @@ impl Snapshot {
         Snapshot {
             state: state(core, now),
             mempool,
-            deployments: chain.describe_deployments(),
+            deployments: describe_deployments(chain, chain.tip_id()),
             chain: last_blocks(chain, before),
         }
     }
