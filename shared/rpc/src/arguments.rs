@@ -1,7 +1,7 @@
 //! Turns a request's parameters into typed values, whether they were sent by position or by name.
 
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use tally_primitives::printable::quoted;
 
 use crate::error::{INVALID_PARAMETER, INVALID_PARAMS, RpcError, TYPE_ERROR, shorten_reason};
@@ -16,33 +16,23 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Puts parameters in the method's order. Error -32602 if one is missing, unknown or too many.
+    /// Puts parameters in the method's order. Error -32602 if one is missing, unknown, given twice or too many.
     pub fn new(method: &'static Method, params: Params) -> Result<Arguments, RpcError> {
-        let refuse = |what: String| {
-            let usage = method.usage();
-            Err(RpcError::new(INVALID_PARAMS, format!("{what}; usage: {usage}")))
-        };
+        let refuse = |what: String| RpcError::new(INVALID_PARAMS, format!("{what}; usage: {}", method.usage()));
+
         let values = match params {
-            Params::Positional(values) => {
-                if values.len() > method.params.len() {
-                    let (name, max, given) = (method.name, method.params.len(), values.len());
-                    return refuse(format!("{name} takes at most {max} parameters, not {given}"));
-                }
-                values
-            }
-            Params::Named(mut named) => {
-                let values =
-                    method.params.iter().map(|param| named.remove(param.name).unwrap_or(Value::Null)).collect();
-                if let Some(name) = named.keys().next() {
-                    return refuse(format!("{} has no parameter {:?}", method.name, quoted(name)));
-                }
-                values
-            }
+            Params::Positional(values) => values,
+            Params::Named(named) => order_by_position(method, named).map_err(refuse)?,
         };
+        if values.len() > method.params.len() {
+            let max = method.params.len();
+            return Err(refuse(format!("{} takes at most {max} parameters, not {}", method.name, values.len())));
+        }
+
         let arguments = Arguments { method, values };
         for (index, param) in method.params.iter().enumerate() {
             if param.required && arguments.value(index).is_none() {
-                return refuse(format!("parameter {:?} is missing", param.name));
+                return Err(refuse(format!("parameter {:?} is missing", param.name)));
             }
         }
         Ok(arguments)
@@ -79,6 +69,32 @@ impl Arguments {
 
     fn value(&self, index: usize) -> Option<&Value> {
         self.values.get(index).filter(|value| !value.is_null())
+    }
+}
+
+/// Puts named parameters in the method's order, or says what is wrong with them. As in Bitcoin Core, `args` may list the
+/// first ones by position.
+fn order_by_position(method: &Method, mut named: Map<String, Value>) -> Result<Vec<Value>, String> {
+    let mut values = match named.remove("args") {
+        None => Vec::new(),
+        Some(Value::Array(first)) => first,
+        Some(_) => return Err("\"args\" must be a list".to_owned()),
+    };
+
+    for (index, param) in method.params.iter().enumerate() {
+        for name in [param.name].into_iter().chain(param.alias) {
+            let Some(value) = named.remove(name) else { continue };
+            if index < values.len() {
+                return Err(format!("parameter {:?} is given twice", param.name));
+            }
+            values.resize(index, Value::Null);
+            values.push(value);
+        }
+    }
+
+    match named.keys().next() {
+        Some(name) => Err(format!("{} has no parameter {:?}", method.name, quoted(name))),
+        None => Ok(values),
     }
 }
 

@@ -12,6 +12,8 @@ pub const MAX_CLOCK_AHEAD_SECONDS: u32 = 10 * 365 * 86_400;
 pub struct Param {
     /// The name, for requests with parameters by name.
     pub name: &'static str,
+    /// A second name that Bitcoin Core accepts for it.
+    pub alias: Option<&'static str>,
     /// Whether it must be there.
     pub required: bool,
 }
@@ -117,12 +119,14 @@ pub fn help(command: Option<&str>) -> Option<String> {
 }
 
 const fn required(name: &'static str) -> Param {
-    Param { name, required: true }
+    Param { name, alias: None, required: true }
 }
 
 const fn optional(name: &'static str) -> Param {
-    Param { name, required: false }
+    Param { name, alias: None, required: false }
 }
+
+const VERBOSITY: Param = Param { alias: Some("verbose"), ..optional("verbosity") };
 
 macro_rules! methods {
     ($($area:ident { $($group:ident $name:literal [$($param:expr),*] $summary:literal)* })*) => {
@@ -136,7 +140,7 @@ macro_rules! methods {
 methods! {
     Blockchain {
         Read "getbestblockhash" [] "The tip's hash."
-        Read "getblock" [required("blockhash"), optional("verbosity")] "A block: 0 hex, 1 (default) with transaction ids, 2 with transactions, each also as `hex`."
+        Read "getblock" [required("blockhash"), VERBOSITY] "A block: 0 hex, 1 (default) with transaction ids, 2 with transactions, each also as `hex`."
         Read "getblockchaininfo" [] "The state of the chain: height, tip, difficulty, progress."
         Read "getblockcount" [] "The tip's height."
         Read "getblockhash" [required("height")] "The hash of the active chain's block at a height."
@@ -166,7 +170,7 @@ methods! {
         Wallet "checktransaction" [required("hexstring")] "Which rules a transaction obeys or breaks. Nothing is sent."
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
         Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if a short search finds none."
-        Read "getrawtransaction" [required("txid"), optional("verbosity"), optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
+        Read "getrawtransaction" [required("txid"), VERBOSITY, optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
         Read "gettransactionfate" [required("txid"), optional("n")] "Where a transaction is, who spent its largest outputs and output `n`, and its conflicts: `lost_to` and `won_against`, whose `outcome` is `replaced`, `cancelled` or `double_spent`."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
         Wallet "submitpackage" [required("package"), optional("maxfeerate")] "Adds a child and its parents to the mempool, and relays them. `package` lists them in hex, the child last. The child may pay for one parent below the minimum fee rate."

@@ -191,6 +191,41 @@ fn parameters_by_position_and_by_name() {
 }
 
 #[test]
+fn verbose_is_a_second_name_for_verbosity() {
+    for (method, id) in [("getblock", "blockhash"), ("getrawtransaction", "txid")] {
+        let arguments = arguments(method, json!({ id: "ab", "verbose": true })).expect("good parameters");
+        assert_eq!(arguments.optional::<bool>("verbosity"), Ok(Some(true)), "{method}");
+    }
+}
+
+#[test]
+fn args_lists_the_first_parameters_by_position() {
+    let params = json!({ "args": ["ab"], "blockhash": "cd" });
+    let arguments = arguments("getrawtransaction", params).expect("good parameters");
+
+    assert_eq!(arguments.required::<String>("txid"), Ok("ab".to_owned()));
+    assert_eq!(arguments.optional::<u8>("verbosity"), Ok(None));
+    assert_eq!(arguments.required::<String>("blockhash"), Ok("cd".to_owned()));
+}
+
+#[test]
+fn wrong_named_parameters_are_explained() {
+    let cases = [
+        (json!({ "args": ["a"], "blockhash": "a" }), "parameter \"blockhash\" is given twice"),
+        (json!({ "args": ["a", 1], "verbose": true }), "parameter \"verbosity\" is given twice"),
+        (json!({ "blockhash": "a", "verbosity": 1, "verbose": true }), "parameter \"verbosity\" is given twice"),
+        (json!({ "args": "a" }), "\"args\" must be a list"),
+        (json!({ "args": ["a", 1, 2] }), "getblock takes at most 2 parameters, not 3"),
+        (json!({ "args": [], "verbose": true }), "parameter \"blockhash\" is missing"),
+    ];
+
+    for (params, reason) in cases {
+        let expected = RpcError::new(INVALID_PARAMS, format!("{reason}; usage: getblock blockhash [verbosity]"));
+        assert_eq!(arguments("getblock", params).expect_err(reason), expected);
+    }
+}
+
+#[test]
 fn wrong_parameters() {
     for params in [json!([]), json!([null]), json!(["a", 1, 2]), json!({}), json!({ "hash": "a" })] {
         let error = arguments("getblock", params).expect_err("wrong parameters");
