@@ -1027,7 +1027,7 @@ class Rpc:
         return self("generateblock", output, transactions, submit)
 
     def generatetoaddress(self, nblocks: int, address: str, maxtries: int | None = None) -> list[str]:
-        """Mines blocks with real work, and returns their hashes: fewer if `maxtries` hashes for a block were not enough."""
+        """Mines blocks with real work, and returns their hashes: fewer if `maxtries` hashes have failed in the whole call."""
         return self("generatetoaddress", nblocks, address, maxtries)
 
     def getblocktemplate(self, template_request: TemplateRequest | None = None) -> BlockTemplate:

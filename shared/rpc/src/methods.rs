@@ -188,7 +188,7 @@ methods! {
     Mining {
         Mining "checkblock" [required("hexdata")] "Which rules a block obeys or breaks. Nothing is stored."
         Mining "generateblock" [required("output"), required("transactions"), optional("submit")] "Mines a block with exactly these transactions, in this order, and pays the address `output`. Each is a txid of the mempool, or hex. As in Bitcoin Core, the miner does not claim their fees. With `submit` false, it returns the block as `hex` and does not add it."
-        Mining "generatetoaddress" [required("nblocks"), required("address"), optional("maxtries")] "Mines blocks at once, with real work, and returns their hashes. With `maxtries`, the call ends without an error if that many hashes for a block were not enough: the list is then shorter, or `[]`, as in Bitcoin Core."
+        Mining "generatetoaddress" [required("nblocks"), required("address"), optional("maxtries")] "Mines blocks at once, with real work, and returns their hashes. With `maxtries`, the call ends without an error when that many hashes have failed, for all its blocks together: the list is then shorter, or `[]`, as in Bitcoin Core."
         Mining "getblocktemplate" [optional("template_request")] "What to mine (BIP 22, 23). With `longpollid` it waits for something new. With `\"mode\": \"proposal\"` it checks the block in `data`, except its proof of work."
         Read "getmininginfo" [] "Difficulty, hash rate, the node's own miner."
         Read "getnetworkhashps" [optional("nblocks"), optional("height")] "The network's hash rate, estimated from the last blocks' work and times."

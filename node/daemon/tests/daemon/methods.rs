@@ -477,6 +477,19 @@ fn blocks_at_once_are_real_work() {
 }
 
 #[test]
+fn maxtries_limits_the_whole_call() {
+    let place = Place::new(&params());
+    let node = place.start("node", &[]);
+
+    // Half of all hashes fail here, so the tries last for about 40 blocks.
+    let hashes: Vec<BlockHash> = get(&node, "generatetoaddress", &[json!(400), json!(somebody()), json!(40)]);
+
+    let failed: u32 = hashes.iter().map(|hash| node.client.header(hash).unwrap().nonce).sum();
+    assert!(failed < 40, "{failed} hashes have failed");
+    assert!((1..400).contains(&hashes.len()), "{} blocks", hashes.len());
+}
+
+#[test]
 fn a_block_has_exactly_the_chosen_transactions() {
     let (place, params) = (Place::new(&params()), params());
     let node = place.start("node", &[]);

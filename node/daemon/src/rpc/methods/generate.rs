@@ -46,7 +46,7 @@ pub(super) async fn generatetoaddress(context: &Context, arguments: &Arguments) 
 pub(in crate::rpc) async fn generate_unsynced(context: &Context, arguments: &Arguments) -> Result<Value> {
     let count: u32 = arguments.required("nblocks")?;
     let text: String = arguments.required("address")?;
-    let max_tries: Option<u64> = arguments.optional("maxtries")?;
+    let mut tries_left: Option<u64> = arguments.optional("maxtries")?;
     if count > MAX_GENERATED {
         return Err(RpcError::invalid_parameter(format!("nblocks must be at most {MAX_GENERATED}")));
     }
@@ -54,7 +54,7 @@ pub(in crate::rpc) async fn generate_unsynced(context: &Context, arguments: &Arg
 
     let mut hashes = Vec::new();
     for _ in 0..count {
-        match mine_one(context, address.lock, max_tries).await {
+        match mine_one(context, address.lock, &mut tries_left).await {
             Ok(Some(hash)) => hashes.push(hash),
             Ok(None) => break,
             Err(error) if hashes.is_empty() => return Err(error),
@@ -67,24 +67,23 @@ pub(in crate::rpc) async fn generate_unsynced(context: &Context, arguments: &Arg
     json_of(&hashes)
 }
 
-/// Mines a block on the tip, and begins again when the tip changes. `None` if `max_tries` hashes were not enough.
-async fn mine_one(context: &Context, payout: LockHash, max_tries: Option<u64>) -> Result<Option<BlockHash>> {
-    let mut tries_left = max_tries.unwrap_or(u64::MAX);
+/// Mines a block on the tip, and begins again when the tip changes. `None` if no tries are left.
+async fn mine_one(context: &Context, payout: LockHash, tries_left: &mut Option<u64>) -> Result<Option<BlockHash>> {
     let mut attempts = Attempts::default();
     loop {
         let template = context.node.call(|core, now| next_template(&core.node, now)).await??;
-        if max_tries.is_none() {
+        if tries_left.is_none() {
             check_effort(&template)?;
         }
 
         let block = template.block(payout, &attempts.next_memo(context, template.prev_block));
-        match solve(context, block, template.target, &mut tries_left).await? {
+        match solve(context, block, template.target, tries_left).await? {
             Some(block) => {
                 if let Some(hash) = submit(context, block).await? {
                     return Ok(Some(hash));
                 }
             }
-            None if tries_left == 0 => return Ok(None),
+            None if *tries_left == Some(0) => return Ok(None),
             None => {}
         }
     }
@@ -102,7 +101,6 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
         });
     }
 
-    let mut tries_left = u64::MAX;
     let mut attempts = Attempts::default();
     loop {
         let mut template = context.node.call(|core, now| next_template(&core.node, now)).await??;
@@ -115,7 +113,7 @@ pub(super) async fn generateblock(context: &Context, arguments: &Arguments) -> R
         let Some(block) = check_on_tip(context, block).await? else { continue };
         check_effort(&template)?;
 
-        let Some(block) = solve(context, block, template.target, &mut tries_left).await? else { continue };
+        let Some(block) = solve(context, block, template.target, &mut None).await? else { continue };
         if !is_submitted {
             let hex = Some(hex::encode(encode::encode(&block)));
             return json_of(&GeneratedBlock { hash: block.hash(), hex });
@@ -193,27 +191,31 @@ fn check_effort(template: &BlockTemplate) -> Result<()> {
     Err(RpcError::new(MISC_ERROR, message))
 }
 
-/// Does the proof of work. `None` if the tip changes, or if no tries or no nonces are left.
-async fn solve(context: &Context, block: Block, target: Target, tries_left: &mut u64) -> Result<Option<Block>> {
+/// Does the proof of work. `None` if the tip changes, or if no tries or no nonces are left. Each failed hash
+/// takes one of `tries_left`, if there is such a limit.
+async fn solve(context: &Context, block: Block, target: Target, tries_left: &mut Option<u64>) -> Result<Option<Block>> {
     let mut search = NonceSearch::new(block.header, target);
     loop {
         if *context.stop.borrow() {
             return Err(Stopped.into());
         }
 
-        let limit = *tries_left;
+        let limit = tries_left.unwrap_or(u64::MAX);
         let tries_before = search.tries();
         let solved;
         (solved, search) = match search.is_quick() {
             true => (search.step(limit), search),
             false => blocking(move || (search.step(limit), search)).await?,
         };
-        *tries_left -= search.tries() - tries_before;
+        if let Some(left) = tries_left {
+            *left -= search.tries() - tries_before;
+        }
 
         if let Some(header) = solved {
             return Ok(Some(Block { header, ..block }));
         }
-        if *tries_left == 0 || search.is_exhausted() || context.node.work().borrow().tip != block.header.prev_block {
+        let is_stale = context.node.work().borrow().tip != block.header.prev_block;
+        if *tries_left == Some(0) || search.is_exhausted() || is_stale {
             return Ok(None);
         }
     }
