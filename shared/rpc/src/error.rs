@@ -43,7 +43,7 @@ pub const CLIENT_INVALID_IP_OR_SUBNET: i32 = -30;
 pub const DATABASE_ERROR: i32 = -20;
 /// The parameter cannot be decoded.
 pub const DESERIALIZATION_ERROR: i32 = -22;
-/// The transaction or block cannot be checked: inputs are missing or spent.
+/// Inputs of a transaction are missing or spent, or the block of `generateblock` would break a rule.
 pub const VERIFY_ERROR: i32 = -25;
 /// The transaction or block breaks a rule of consensus or of relay.
 pub const VERIFY_REJECTED: i32 = -26;

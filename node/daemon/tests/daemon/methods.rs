@@ -510,7 +510,7 @@ fn a_block_has_exactly_the_chosen_transactions() {
 
     // A coin can be spent only once, and a txid must wait for a block.
     let refusal = |transaction: Value| node.refusal("generateblock", &[address.clone(), json!([transaction])]).0;
-    assert_eq!(refusal(hex_of(&payments[2])), -26);
+    assert_eq!(refusal(hex_of(&payments[2])), -25);
     assert_eq!(refusal(json!(payments[1].txid())), -5);
     let empty = node.call("generateblock", &[address.clone(), json!([])]);
     assert_eq!(json!(node.tip()), empty["hash"]);

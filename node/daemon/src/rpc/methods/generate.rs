@@ -17,7 +17,7 @@ use tally_primitives::pow::Target;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
-use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR, RpcError, VERIFY_REJECTED};
+use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR, RpcError, VERIFY_ERROR};
 use tally_rpc::mining::GeneratedBlock;
 
 use super::mining::check_clock;
@@ -135,7 +135,7 @@ async fn check_on_tip(context: &Context, block: Block) -> Result<Option<Block>> 
     let Some((verdict, block)) = checked.await? else { return Ok(None) };
 
     if let Err(ChainError::Rule { error, .. }) = &verdict {
-        return Err(refusals::to_error(VERIFY_REJECTED, refusals::of_block(context, &block, error).await));
+        return Err(refusals::to_error(VERIFY_ERROR, refusals::of_block(context, &block, error).await));
     }
     verdict.map(|()| Some(block)).map_err(chain_error)
 }
