@@ -26,7 +26,7 @@ use crate::cookie_scope::{CookieScope, is_this_machine};
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
 use crate::fate::{Found, TransactionFate};
 use crate::jsonrpc::{Request, Response};
-use crate::mempool::{FeeEstimate, FeeForecast, MempoolEntry, MempoolInfo, MempoolQueue};
+use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo, MempoolQueue};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};
 use crate::network::{NetworkInfo, PeerInfo};
 use crate::node_file::{self, NODE_FILE, NodeFile};
@@ -514,7 +514,6 @@ calls! {
     mempool_entry(txid: &Txid) -> MempoolEntry = "getmempoolentry" [txid];
     mempool_queue() -> MempoolQueue = "getmempoolqueue" [];
     estimate_fee(blocks: u32) -> FeeEstimate = "estimatesmartfee" [blocks];
-    fee_forecast(blocks: u32) -> FeeForecast = "estimatesmartfee" [blocks];
     transaction(txid: &Txid) -> TransactionInfo = "getrawtransaction" [txid, 1];
     transaction_fate(txid: &Txid, output: Option<u32>) -> TransactionFate = "gettransactionfate" [txid, output];
     search(text: &str) -> Vec<Found> = "search" [text];

@@ -208,7 +208,8 @@ pub enum RawMempool {
 /// `estimatesmartfee`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeeEstimate {
-    /// Notches per 1,000 bytes; absent if blocks have room and the node has not seen enough payments.
+    /// Notches per 1,000 bytes, for a payment with one input and two outputs. Absent if blocks have room and the node
+    /// has not seen enough payments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub feerate: Option<FeeRate>,
     /// Why there is no fee rate.
@@ -216,41 +217,16 @@ pub struct FeeEstimate {
     pub errors: Vec<String>,
     /// The number of blocks within which a payment should confirm.
     pub blocks: u32,
-}
-
-/// The whole answer of `estimatesmartfee`. A large transaction may need a higher rate, since it needs a larger gap in a
-/// block.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct FeeForecast {
-    /// For a payment with one input and two outputs.
-    #[serde(flatten)]
-    pub usual: FeeEstimate,
-    /// The sizes at which the rate rises, the smallest first.
+    /// The sizes at which the rate rises, the smallest first: a large transaction needs a larger gap in a block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub larger: Vec<SizeStep>,
 }
 
-/// A step of a [`FeeForecast`].
+/// A step of [`FeeEstimate::larger`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SizeStep {
     /// The rate is for more bytes than this. The ancestors that a transaction pays for count too.
     pub above: u64,
     /// Notches per 1,000 bytes.
     pub feerate: FeeRate,
-}
-
-impl FeeForecast {
-    /// A forecast with these fields.
-    pub fn new(usual: FeeEstimate, larger: Vec<SizeStep>) -> FeeForecast {
-        FeeForecast { usual, larger }
-    }
-}
-
-impl SizeStep {
-    /// A step with these fields.
-    pub fn new(above: u64, feerate: FeeRate) -> SizeStep {
-        SizeStep { above, feerate }
-    }
 }

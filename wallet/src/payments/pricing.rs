@@ -107,12 +107,12 @@ impl Pricing {
             return Ok(Pricing::flat(minimum, RateSource::Peers));
         }
 
-        let forecast = nodes.ask(|node| node.fee_forecast(blocks))?;
-        let usual = match forecast.usual.feerate {
-            None if forecast.larger.is_empty() => Pricing::flat(minimum, RateSource::Minimum),
+        let estimate = nodes.ask(|node| node.estimate_fee(blocks))?;
+        let usual = match estimate.feerate {
+            None if estimate.larger.is_empty() => Pricing::flat(minimum, RateSource::Minimum),
             rate => Pricing::flat(rate.unwrap_or_default().max(minimum), RateSource::Estimate { blocks }),
         };
-        Ok(Pricing { larger: forecast.larger, ..usual })
+        Ok(Pricing { larger: estimate.larger, ..usual })
     }
 
     /// Aims at the next block. One sender can fill that at a rate which the wallet would refuse as a mistake. Then it

@@ -148,6 +148,7 @@ fn mempool() {
     assert!(matches!(golden(json!([OTHER])), RawMempool::Ids(ids) if ids.len() == 1));
     assert!(matches!(golden(json!({ OTHER: entry })), RawMempool::Entries(map) if map.len() == 1));
     let _: FeeEstimate = golden(json!({ "feerate": 1000, "blocks": 6 }));
+    let _: FeeEstimate = golden(json!({ "feerate": 1000, "blocks": 6, "larger": [{ "above": 900, "feerate": 2000 }] }));
     let _: FeeEstimate = golden(json!({ "errors": ["too few blocks"], "blocks": 6 }));
 }
 

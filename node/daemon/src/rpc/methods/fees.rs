@@ -8,7 +8,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
-use tally_rpc::mempool::{FeeEstimate, FeeForecast, MempoolQueue, QueuedBlock, QueuedTransaction, SizeStep};
+use tally_rpc::mempool::{FeeEstimate, MempoolQueue, QueuedBlock, QueuedTransaction, SizeStep};
 use tally_rpc::outbid::Outbid;
 
 use super::json_of;
@@ -56,7 +56,7 @@ pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -
     json_of(&context.node.call(move |core, now| forecast(core.node.mempool(), blocks, now)).await?)
 }
 
-fn forecast(mempool: &Mempool, blocks: u32, now: Timestamp) -> FeeForecast {
+fn forecast(mempool: &Mempool, blocks: u32, now: Timestamp) -> FeeEstimate {
     let forecast = mempool.forecast(blocks);
     // A full mempool refuses lower rates, even if blocks would take them.
     let rate_for = |size| forecast.rate_for(size).map(|rate| rate.max(mempool.min_fee_rate(now)));
@@ -66,9 +66,9 @@ fn forecast(mempool: &Mempool, blocks: u32, now: Timestamp) -> FeeForecast {
     let sizes = (0..SIZE_STEPS).map(|index| USUAL_SIZE + index * step);
     let larger = sizes.filter_map(|size| {
         let higher = rate_for(size + step).filter(|rate| Some(*rate) > rate_for(size))?;
-        Some(SizeStep::new(size as u64, higher))
+        Some(SizeStep { above: size as u64, feerate: higher })
     });
 
     let errors = Vec::from_iter(feerate.is_none().then(|| "not enough transactions for an estimate".to_owned()));
-    FeeForecast::new(FeeEstimate { feerate, errors, blocks }, larger.collect())
+    FeeEstimate { feerate, errors, blocks, larger: larger.collect() }
 }
