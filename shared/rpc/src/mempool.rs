@@ -215,7 +215,7 @@ pub struct FeeEstimate {
     /// Why there is no fee rate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<String>,
-    /// The number of blocks within which a payment should confirm.
+    /// The number of blocks within which a payment should confirm. It may be less than was asked for.
     pub blocks: u32,
     /// The sizes at which the rate rises, the smallest first: a large transaction needs a larger gap in a block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

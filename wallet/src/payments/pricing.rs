@@ -110,7 +110,9 @@ impl Pricing {
         let estimate = nodes.ask(|node| node.estimate_fee(blocks))?;
         let usual = match estimate.feerate {
             None if estimate.larger.is_empty() => Pricing::flat(minimum, RateSource::Minimum),
-            rate => Pricing::flat(rate.unwrap_or_default().max(minimum), RateSource::Estimate { blocks }),
+            rate => {
+                Pricing::flat(rate.unwrap_or_default().max(minimum), RateSource::Estimate { blocks: estimate.blocks })
+            }
         };
         Ok(Pricing { larger: estimate.larger, ..usual })
     }

@@ -314,6 +314,7 @@ fn transactions_are_judged_and_shown() {
     assert_eq!((there.value, there.lock), (coins[0].1.value, coins[0].1.lock));
     let estimate = node.call("estimatesmartfee", &[json!(3)]);
     assert!(estimate.get("feerate").is_some() || !estimate["errors"].as_array().unwrap().is_empty(), "{estimate}");
+    assert_eq!(node.client.estimate_fee(1008).unwrap().blocks, 48, "the target that was used");
     assert_eq!(node.refusal("estimatesmartfee", &[json!(0)]).0, -8);
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use tally_node_core::mempool::Mempool;
+use tally_node_core::mempool::estimate::MAX_TARGET_BLOCKS;
 use tally_node_core::mempool::forecast::USUAL_SIZE;
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::hash::Txid;
@@ -47,12 +48,13 @@ pub(crate) fn outbid(mempool: &Mempool, txid: Txid) -> Option<Outbid> {
 
 /// Any `estimate_mode` is accepted and ignored, because there is only one estimator.
 pub(super) async fn estimatesmartfee(context: &Context, arguments: &Arguments) -> Result<Value> {
-    let blocks: u32 = arguments.required("conf_target")?;
-    if blocks == 0 || blocks > MAX_CONFIRMATION_TARGET {
-        let message = format!("conf_target must be from 1 to {MAX_CONFIRMATION_TARGET}, not {blocks}");
+    let target: u32 = arguments.required("conf_target")?;
+    if target == 0 || target > MAX_CONFIRMATION_TARGET {
+        let message = format!("conf_target must be from 1 to {MAX_CONFIRMATION_TARGET}, not {target}");
         return Err(RpcError::invalid_parameter(message));
     }
 
+    let blocks = target.min(MAX_TARGET_BLOCKS);
     json_of(&context.node.call(move |core, now| forecast(core.node.mempool(), blocks, now)).await?)
 }
 
