@@ -11,7 +11,6 @@ use crate::node_file::NodeFile;
 
 /// Where a client may send the cookie of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CookieScope {
     /// To the address in the node's `node.json`. This is for every cookie that the program has found by itself.
     OwnNode,

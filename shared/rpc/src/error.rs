@@ -27,8 +27,6 @@ pub const INVALID_ADDRESS_OR_KEY: i32 = -5;
 pub const OUT_OF_MEMORY: i32 = -7;
 /// A parameter is out of range, malformed (such as a hash with a digit too few), or makes no sense.
 pub const INVALID_PARAMETER: i32 = -8;
-/// There are no peers, and the method needs some.
-pub const CLIENT_NOT_CONNECTED: i32 = -9;
 /// The node still downloads the chain.
 pub const CLIENT_IN_INITIAL_DOWNLOAD: i32 = -10;
 /// `addnode add`: the node is in the list already; also `setban add` of a banned peer.

@@ -118,7 +118,6 @@ pub struct MempoolChunk {
 
 /// `getmempoolqueue`: the mempool as the blocks that would confirm it, if no other transactions came.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct MempoolQueue {
     /// The number of transactions in the mempool. The blocks of a large mempool have fewer.
     pub size: u64,
@@ -130,7 +129,6 @@ pub struct MempoolQueue {
 
 /// A block of a [`MempoolQueue`]. Each fee rate is that of a whole chunk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueuedBlock {
     /// The number of its transactions.
     pub count: u64,
@@ -146,7 +144,6 @@ pub struct QueuedBlock {
 
 /// A transaction of a [`QueuedBlock`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueuedTransaction {
     /// Its id.
     pub txid: Txid,
@@ -155,11 +152,6 @@ pub struct QueuedTransaction {
 }
 
 impl MempoolQueue {
-    /// A queue with these fields.
-    pub fn new(size: u64, blockcap: Option<u64>, blocks: Vec<QueuedBlock>) -> MempoolQueue {
-        MempoolQueue { size, blockcap, blocks }
-    }
-
     /// Whether some transactions do not fit into the next block.
     pub fn is_congested(&self) -> bool {
         self.blocks.len() > 1
@@ -178,13 +170,6 @@ impl QueuedBlock {
 
         transactions.truncate(Self::LISTED);
         QueuedBlock { count, bytes, maxfeerate, minfeerate, transactions }
-    }
-}
-
-impl QueuedTransaction {
-    /// A transaction with these fields.
-    pub fn new(txid: Txid, feerate: FeeRate) -> QueuedTransaction {
-        QueuedTransaction { txid, feerate }
     }
 }
 

@@ -10,7 +10,6 @@ use crate::mempool::{MempoolEntry, MempoolQueue, QueuedBlock};
 
 /// A transaction that is in the mempool, but not in the next block. It prints as two or three lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Outbid {
     own_rate: FeeRate,
     /// The rate and the size that miners count, with the relatives that are mined together with it.

@@ -148,7 +148,6 @@ const MAC_LETTERS: usize = 43;
 
 /// Why [`find`] finds no token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum FindError {
     /// The text has no whole token.
     #[error("{}", TokenError::Malformed)]

@@ -13,9 +13,10 @@ fn txid(rate: u8) -> Txid {
 }
 
 fn reason(blocks: &[&[u8]], own_rate: u64, chunk_rate: u8, chunk_size: u64) -> Option<String> {
-    let transaction = |rate: &u8| QueuedTransaction::new(txid(*rate), FeeRate::from_notches_per_byte((*rate).into()));
+    let transaction =
+        |rate: &u8| QueuedTransaction { txid: txid(*rate), feerate: FeeRate::from_notches_per_byte((*rate).into()) };
     let block = |rates: &&[u8]| QueuedBlock::new(rates.iter().map(transaction).collect(), 2_500);
-    let queue = MempoolQueue::new(50, Some(2_500), blocks.iter().map(block).collect());
+    let queue = MempoolQueue { size: 50, blockcap: Some(2_500), blocks: blocks.iter().map(block).collect() };
 
     let chunk_fee = u64::from(chunk_rate) * chunk_size;
     let entry = json!({

@@ -34,10 +34,12 @@ fn queue(mempool: &Mempool) -> MempoolQueue {
 
     let blocks = mempool.queue().take(count).map(|block| {
         let transactions =
-            block.transactions.iter().map(|queued| QueuedTransaction::new(queued.entry.txid, queued.rate));
+            block.transactions.iter().map(|queued| QueuedTransaction { txid: queued.entry.txid, feerate: queued.rate });
         QueuedBlock::new(transactions.collect(), block.bytes as u64)
     });
-    MempoolQueue::new(mempool.len() as u64, mempool.block_cap().map(|cap| cap as u64), blocks.collect())
+
+    let blockcap = mempool.block_cap().map(|cap| cap as u64);
+    MempoolQueue { size: mempool.len() as u64, blockcap, blocks: blocks.collect() }
 }
 
 /// What a wallet would conclude from `getmempoolqueue` and `getmempoolentry`.

@@ -9,8 +9,9 @@ use super::draw_queue;
 
 /// Each transaction is named after its fee rate, in tenths of a notch a byte.
 fn block(rates: impl IntoIterator<Item = u8>) -> QueuedBlock {
-    let transaction = |rate: u8| {
-        QueuedTransaction::new(Txid::from_bytes([rate; 32]), FeeRate::from_notches_per_kilobyte(100 * u64::from(rate)))
+    let transaction = |rate: u8| QueuedTransaction {
+        txid: Txid::from_bytes([rate; 32]),
+        feerate: FeeRate::from_notches_per_kilobyte(100 * u64::from(rate)),
     };
     QueuedBlock::new(rates.into_iter().map(transaction).collect(), 2_500)
 }
@@ -21,7 +22,7 @@ fn the_queue_marks_the_payments_of_people() {
     let marked = [(11, "bob -> alice 2"), (10, "alice -> bob 1")];
     let marked = BTreeMap::from(marked.map(|(rate, text)| (Txid::from_bytes([rate; 32]), text.to_owned())));
 
-    let drawing = draw_queue(&MempoolQueue::new(160, Some(2_500), blocks), &marked).join("\n");
+    let drawing = draw_queue(&MempoolQueue { size: 160, blockcap: Some(2_500), blocks }, &marked).join("\n");
 
     let expected = "\
 160 payments wait. Miners take those first that pay most for each byte.
@@ -41,7 +42,7 @@ fn payments_without_a_label_keep_their_mark() {
     let marked = (1..=24).map(|rate| (Txid::from_bytes([rate; 32]), "bob -> alice 2".to_owned())).collect();
     let blocks = vec![block((5..=24).rev()), block((1..=4).rev())];
 
-    let drawing = draw_queue(&MempoolQueue::new(24, None, blocks), &marked).join("\n");
+    let drawing = draw_queue(&MempoolQueue { size: 24, blockcap: None, blocks }, &marked).join("\n");
 
     assert_eq!(drawing.matches("bob -> alice").count(), 20);
     assert!(drawing.contains(&*signs::shown("◆◆◆◆")) && drawing.contains("first 20 of 24"), "{drawing}");
