@@ -101,16 +101,16 @@ pub struct TemplateRequest {
     pub capabilities: Option<Vec<String>>,
 }
 
-/// `getblocktemplate`. The miner creates the coinbase itself, as the first transaction. Its memo begins with the height
-/// in 8 bytes, and may have more. Its outputs may pay `coinbasevalue` at most.
+/// `getblocktemplate`. The first transaction is the coinbase: `coinbasetxn`, or one that the miner creates. Its memo
+/// begins with the height in 8 bytes, and may have more. Its outputs may pay `coinbasevalue` at most.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BlockTemplate<T = TemplateTransaction> {
+pub struct BlockTemplate {
     /// The header's version. The miner may change bits 13 to 28.
     pub version: u32,
     /// The parent.
     pub previousblockhash: BlockHash,
     /// The other transactions, in the block's order.
-    pub transactions: Vec<T>,
+    pub transactions: Vec<TemplateTransaction>,
     /// Subsidy and fees.
     pub coinbasevalue: Amount,
     /// Send this with the next request to wait for a better template.
@@ -136,9 +136,25 @@ pub struct BlockTemplate<T = TemplateTransaction> {
     /// The lock of an output of value 0 that a coinbase should have (rule BLK-07); missing while the rule is not active.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default_filter_commitment: Option<LockHash>,
+    /// What else the method can do (BIP 23).
+    #[serde(default)]
+    pub capabilities: Vec<String>,
+    /// Changes of the rules that are active (BIP 9).
+    #[serde(default)]
+    pub rules: Vec<String>,
+    /// Changes of the rules for which a block can signal, each with its version bit (BIP 9). `version` has these bits, and
+    /// a miner that is not ready clears them.
+    #[serde(default)]
+    pub vbavailable: BTreeMap<String, u8>,
+    /// Bits of the header's version that must be set (BIP 9).
+    #[serde(default)]
+    pub vbrequired: u32,
+    /// A coinbase that pays the node's own address. It differs in every answer. Missing if the node has no address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coinbasetxn: Option<CoinbaseTransaction>,
 }
 
-impl<T> BlockTemplate<T> {
+impl BlockTemplate {
     /// A template without transactions and reward. Set the other fields with `..BlockTemplate::new(…)`.
     pub fn new(version: u32, previousblockhash: BlockHash, height: Height, target: Target, time: u32) -> Self {
         BlockTemplate {
@@ -156,6 +172,11 @@ impl<T> BlockTemplate<T> {
             mutable: Vec::new(),
             noncerange: "00000000ffffffff".to_owned(),
             default_filter_commitment: None,
+            capabilities: Vec::new(),
+            rules: Vec::new(),
+            vbavailable: BTreeMap::new(),
+            vbrequired: 0,
+            coinbasetxn: None,
         }
     }
 
@@ -164,39 +185,6 @@ impl<T> BlockTemplate<T> {
         let (version, prev_block, bits) = (self.version, self.previousblockhash, self.bits);
         Header { version, prev_block, merkle_root, time: self.curtime.max(self.mintime), bits, nonce: 0 }
     }
-}
-
-/// All of `getblocktemplate`: also what BIP 22 and 23 add for miners that use the node's coinbase.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FullTemplate {
-    /// The fields that every miner needs.
-    #[serde(flatten)]
-    pub template: BlockTemplate<FullTemplateTransaction>,
-    /// What else the method can do (BIP 23).
-    pub capabilities: Vec<String>,
-    /// Changes of the rules that are active (BIP 9).
-    #[serde(default)]
-    pub rules: Vec<String>,
-    /// Changes of the rules for which a block can signal, each with its version bit (BIP 9). `version` has these bits, and
-    /// a miner that is not ready clears them.
-    #[serde(default)]
-    pub vbavailable: BTreeMap<String, u8>,
-    /// Bits of the header's version that must be set (BIP 9).
-    #[serde(default)]
-    pub vbrequired: u32,
-    /// A coinbase that pays the node's own address. It differs in every answer. Missing if the node has no address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub coinbasetxn: Option<CoinbaseTransaction>,
-}
-
-/// One transaction of a template, in the form of BIP 22.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FullTemplateTransaction {
-    /// The fields that every miner needs.
-    #[serde(flatten)]
-    pub transaction: TemplateTransaction,
-    /// Which transactions of the template must come before it, counted from 1.
-    pub depends: Vec<u32>,
 }
 
 /// A whole coinbase. Its id is the first leaf of the Merkle tree.
@@ -227,4 +215,7 @@ pub struct TemplateTransaction {
     pub fee: Amount,
     /// Encoded size in bytes.
     pub size: u64,
+    /// Which transactions of the template must come before it, counted from 1.
+    #[serde(default)]
+    pub depends: Vec<u32>,
 }

@@ -116,6 +116,7 @@ fn template(transactions: u32) -> BlockTemplate {
         hash: transaction.wtxid(),
         fee: Amount::ZERO,
         size: transaction.encoded_size() as u64,
+        depends: Vec::new(),
     };
     BlockTemplate {
         transactions: (0..transactions).map(payment).map(entry).collect(),

@@ -287,6 +287,7 @@ fn template(shared: &Shared, longpollid: Option<&str>) -> Option<Value> {
         hash: transaction.wtxid(),
         fee: Amount::ZERO,
         size: transaction.encoded_size() as u64,
+        depends: Vec::new(),
     });
     let target = bits.to_target().expect("a target");
     Some(json!(BlockTemplate {

@@ -10,7 +10,7 @@ use crate::chain::{
 };
 use crate::events::{Event, Topic};
 use crate::mempool::{FeeEstimate, MempoolCluster, MempoolEntry, MempoolInfo, RawMempool, SavedMempool};
-use crate::mining::{BlockTemplate, FullTemplate, MiningInfo, TemplateRequest};
+use crate::mining::{BlockTemplate, MiningInfo, TemplateRequest};
 use crate::network::{BannedPeer, ConnectionType, NetworkInfo, PeerInfo};
 use crate::stratum::StratumInfo;
 use crate::transaction::{AcceptVerdict, InputInfo, TransactionInfo};
@@ -202,14 +202,17 @@ fn mining() {
 
 #[test]
 fn templates() {
-    let _: BlockTemplate = golden(json!({
+    let least = json!({
         "version": 536_870_912, "previousblockhash": HASH,
         "transactions": [{ "data": "00", "txid": OTHER, "hash": HASH, "fee": 300, "size": 200 }],
         "coinbasevalue": 5_000_000_300_u64, "longpollid": "x", "target": TARGET, "bits": "1d00ffff",
         "height": 8, "mintime": 9, "curtime": 10, "sizelimit": 1_000_000,
         "mutable": ["time", "transactions", "prevblock"], "noncerange": "00000000ffffffff",
-    }));
-    let full: FullTemplate = golden(json!({
+    });
+    let least: BlockTemplate = serde_json::from_value(least).expect("other nodes may leave the other fields out");
+    assert_eq!(least.coinbasetxn, None);
+
+    let _: BlockTemplate = golden(json!({
         "version": 536_870_912, "previousblockhash": HASH,
         "transactions": [{ "data": "00", "txid": OTHER, "hash": HASH, "fee": 300, "size": 200, "depends": [] }],
         "coinbasevalue": 5_000_000_300_u64, "longpollid": "x", "target": TARGET, "bits": "1d00ffff",
@@ -218,8 +221,7 @@ fn templates() {
         "capabilities": ["proposal"], "rules": [], "vbavailable": {}, "vbrequired": 0,
         "coinbasetxn": { "data": "01", "txid": OTHER, "hash": OTHER, "fee": -300, "required": true },
     }));
-    // A client that needs fewer fields can read the same answer.
-    let _: BlockTemplate = serde_json::from_value(json!(full)).expect("a template");
+
     assert_eq!(golden::<TemplateRequest>(json!({})), TemplateRequest::default());
     let request: TemplateRequest = golden(json!({ "longpollid": "x", "rules": ["segwit"] }));
     assert_eq!(request.longpollid.as_deref(), Some("x"));

@@ -23,8 +23,7 @@ use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{CLIENT_IN_INITIAL_DOWNLOAD, MISC_ERROR, RpcError, VERIFY_REJECTED};
 use tally_rpc::mining::{
-    BlockTemplate, CoinbaseTransaction, FullTemplate, FullTemplateTransaction, MiningInfo, NextBlock, TemplateRequest,
-    TemplateTransaction,
+    BlockTemplate, CoinbaseTransaction, MiningInfo, NextBlock, TemplateRequest, TemplateTransaction,
 };
 use tokio::time::Instant;
 
@@ -207,13 +206,11 @@ pub(super) async fn getblocktemplate(context: &Context, arguments: &Arguments) -
     let coinbasetxn = context.coinbases.make(&template);
     let active = deployments.iter().filter(|(_, state)| *state == DeploymentState::Active);
     let signalled = deployments.iter().filter(|(_, state)| state.wants_signals());
-    json_of(&FullTemplate {
-        template: template_answer(&template, stamp, coinbasetxn.is_none()),
+    json_of(&BlockTemplate {
         capabilities: ["proposal", "longpoll", "coinbasetxn", "coinbasevalue"].map(str::to_owned).to_vec(),
         rules: active.map(|(deployment, _)| deployment.name.to_string()).collect(),
         vbavailable: signalled.map(|(deployment, _)| (deployment.name.to_string(), deployment.bit)).collect(),
-        vbrequired: 0,
-        coinbasetxn,
+        ..template_answer(&template, stamp, coinbasetxn)
     })
 }
 
@@ -244,8 +241,9 @@ async fn wait_for_change(context: &Context, id: &str) {
 fn template_answer(
     template: &CoreTemplate,
     stamp: WorkStamp,
-    may_change_coinbase: bool,
-) -> BlockTemplate<FullTemplateTransaction> {
+    coinbasetxn: Option<CoinbaseTransaction>,
+) -> BlockTemplate {
+    let may_change_coinbase = coinbasetxn.is_none();
     let mutable = ["time", "transactions", "prevblock"].into_iter().chain(may_change_coinbase.then_some("coinbase"));
     BlockTemplate {
         transactions: transactions(template),
@@ -255,6 +253,7 @@ fn template_answer(
         mintime: template.min_time,
         mutable: mutable.map(str::to_owned).collect(),
         default_filter_commitment: template.filter_commitment.map(|commitment| commitment.output().lock),
+        coinbasetxn,
         ..BlockTemplate::new(
             template.version,
             template.prev_block,
@@ -266,7 +265,7 @@ fn template_answer(
 }
 
 /// The transactions, each with the numbers of the earlier ones that it spends.
-fn transactions(template: &CoreTemplate) -> Vec<FullTemplateTransaction> {
+fn transactions(template: &CoreTemplate) -> Vec<TemplateTransaction> {
     let mut numbers: BTreeMap<Txid, u32> = BTreeMap::new();
     let mut list = Vec::with_capacity(template.transactions.len());
     for (number, entry) in (1u32..).zip(&template.transactions) {
@@ -275,14 +274,15 @@ fn transactions(template: &CoreTemplate) -> Vec<FullTemplateTransaction> {
         depends.sort_unstable();
         depends.dedup();
         numbers.insert(entry.txid, number);
-        let transaction = TemplateTransaction {
+
+        list.push(TemplateTransaction {
             data: hex::encode(encode::encode(entry.transaction.as_ref())),
             txid: entry.txid,
             hash: entry.wtxid,
             fee: entry.fee,
             size: entry.size as u64,
-        };
-        list.push(FullTemplateTransaction { transaction, depends });
+            depends,
+        });
     }
     list
 }
