@@ -22,10 +22,10 @@
 //! | [`node_file`] | `node.json`: the addresses of a running node |
 //! | [`node_log`] | the lines of a node's log that a local testnet reads |
 //! | [`token`] | tokens that expire, and the key for them |
+//! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`transaction`] | results about transactions |
 //! | [`fate`] | what a search finds, and what has become of a transaction |
 //! | `query` | reads what people type or paste into a search |
-//! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`chain`] | results about blocks and the coin set |
 //! | `forks` | both sides of a fork, and what has become of its payments |
 //! | [`mempool`] | results about waiting transactions |

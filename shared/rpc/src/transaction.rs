@@ -8,6 +8,8 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid, Wtxid};
 use tally_primitives::spending::Witness;
 use tally_primitives::units::{Amount, FeeRate};
 
+use crate::rules::Cause;
+
 /// `decoderawtransaction`, and a transaction in `getrawtransaction` and `getblock`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TransactionInfo {
@@ -120,6 +122,9 @@ pub struct AcceptVerdict {
     /// Why not.
     #[serde(default, rename = "reject-reason", skip_serializing_if = "Option::is_none")]
     pub reject_reason: Option<String>,
+    /// The facts of a refusal.
+    #[serde(flatten)]
+    pub cause: Cause,
 }
 
 /// The fee of one transaction.
@@ -159,6 +164,9 @@ pub struct PackageVerdict {
     /// Why it is not in the mempool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// The facts of a refusal.
+    #[serde(flatten)]
+    pub cause: Cause,
 }
 
 /// The fees of one transaction of `submitpackage`.

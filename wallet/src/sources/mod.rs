@@ -26,7 +26,6 @@ use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
 
-use self::package::PackageAnswer;
 use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
@@ -180,8 +179,8 @@ impl Nodes {
         let package = [parent, child].map(|member| hex::encode(encode::encode(member)));
 
         nodes.hand_over(child.txid(), &|node| {
-            let answer: PackageAnswer = node.call("submitpackage", vec![json!(package), json!(0)])?;
-            Ok(answer.check(parent, child)?)
+            let answer = node.call("submitpackage", vec![json!(package), json!(0)])?;
+            Ok(package::check_accepted(&answer, parent, child)?)
         })
     }
 

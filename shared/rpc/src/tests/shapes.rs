@@ -13,7 +13,7 @@ use crate::mempool::{FeeEstimate, MempoolCluster, MempoolEntry, MempoolInfo, Raw
 use crate::mining::{BlockTemplate, MiningInfo, TemplateRequest};
 use crate::network::{BannedPeer, ConnectionType, NetworkInfo, PeerInfo};
 use crate::stratum::StratumInfo;
-use crate::transaction::{AcceptVerdict, InputInfo, TransactionInfo};
+use crate::transaction::{AcceptVerdict, InputInfo, PackageResult, TransactionInfo};
 
 const TARGET: &str = "00000000ffff0000000000000000000000000000000000000000000000000000";
 const WORK: &str = "0000000000000000000000000000000000000000000000000000000100010001";
@@ -122,9 +122,14 @@ fn verdicts() {
         "txid": OTHER, "wtxid": HASH, "allowed": true, "vsize": 200, "fees": { "base": 300 },
     }));
     let refused: AcceptVerdict = golden(json!({
-        "txid": OTHER, "wtxid": HASH, "allowed": false, "reject-reason": "TX-03: outpoint twice",
+        "txid": OTHER, "wtxid": HASH, "allowed": false, "reject-reason": "TX-03: outpoint twice", "rule": "TX-03",
     }));
-    assert!(!refused.allowed);
+    assert_eq!(refused.cause.rule.as_deref(), Some("TX-03"));
+
+    let verdict = json!({ "txid": OTHER, "error": "too cheap", "relay_rule": "min-fee" });
+    let _: PackageResult = golden(json!({
+        "package_msg": "transaction failed", "tx-results": { HASH: verdict }, "replaced-transactions": [OTHER],
+    }));
 }
 
 #[test]

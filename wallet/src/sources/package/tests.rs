@@ -3,13 +3,16 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_rpc::error::RpcError;
 
-use super::PackageAnswer;
+use super::check_accepted;
 
-fn check(of_parent: Value, of_child: Value) -> Result<(), RpcError> {
+fn check(mut of_parent: Value, mut of_child: Value) -> Result<(), RpcError> {
     let [parent, child] = [1, 2].map(|height| Transaction::coinbase(Height::new(height), &[], Vec::new()));
+    of_parent["txid"] = json!(parent.txid());
+    of_child["txid"] = json!(child.txid());
+
     let verdicts = json!({ parent.wtxid().to_string(): of_parent, child.wtxid().to_string(): of_child });
-    let answer = json!({ "package_msg": "transaction failed", "tx-results": verdicts });
-    serde_json::from_value::<PackageAnswer>(answer).unwrap().check(&parent, &child)
+    let answer = json!({ "package_msg": "transaction failed", "tx-results": verdicts, "replaced-transactions": [] });
+    check_accepted(&serde_json::from_value(answer).unwrap(), &parent, &child)
 }
 
 #[test]

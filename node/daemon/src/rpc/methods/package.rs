@@ -14,11 +14,11 @@ use tally_primitives::units::{Amount, FeeRate, Timestamp};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{RpcError, VERIFY_ERROR};
 use tally_rpc::rules::{Cause, Refusal};
-use tally_rpc::transaction::{PackageFees, PackageVerdict};
+use tally_rpc::transaction::{PackageFees, PackageResult, PackageVerdict};
 
 use super::lookup::coin;
-use super::refusals::{self, WithCause};
 use super::transactions::{decode_list, excessive_fee, max_fee_rate};
+use super::{json_of, refusals};
 use crate::driver::Core;
 use crate::rpc::{Context, Result, mempool_error};
 
@@ -29,23 +29,22 @@ pub(super) async fn submitpackage(context: &Context, arguments: &Arguments) -> R
 
     let mut report = context.node.call(move |core, now| submit(core, now, &members, max)).await??;
 
-    let mut results = BTreeMap::new();
-    for (wtxid, mut verdict) in report.verdicts {
+    for verdict in report.verdicts.values_mut() {
         let refusal = match report.faults.remove(&verdict.txid) {
-            None => None,
-            Some(Fault::Mempool(error)) => Some(refusals::of_transaction(context, verdict.txid, &error).await),
-            Some(Fault::Other(refusal)) => Some(refusal),
+            None => continue,
+            Some(Fault::Mempool(error)) => refusals::of_transaction(context, verdict.txid, &error).await,
+            Some(Fault::Other(refusal)) => refusal,
         };
-        verdict.error = refusal.as_ref().map(|refusal| refusal.reason.clone());
-        results.insert(wtxid, WithCause { verdict, cause: refusal.map(|refusal| refusal.cause).unwrap_or_default() });
+        verdict.error = Some(refusal.reason);
+        verdict.cause = refusal.cause;
     }
 
-    let is_complete = results.values().all(|result| result.verdict.error.is_none());
-    Ok(json!({
-        "package_msg": if is_complete { "success" } else { "transaction failed" },
-        "tx-results": results,
-        "replaced-transactions": report.replaced,
-    }))
+    let is_complete = report.verdicts.values().all(|verdict| verdict.error.is_none());
+    json_of(&PackageResult {
+        package_msg: if is_complete { "success" } else { "transaction failed" }.to_owned(),
+        tx_results: report.verdicts,
+        replaced_transactions: report.replaced,
+    })
 }
 
 fn check_topology(members: &[HashedTransaction]) -> Result<()> {
@@ -194,7 +193,8 @@ impl Report {
 
     fn verdict(&mut self, member: &HashedTransaction, mempool: &Mempool) -> PackageVerdict {
         let txid = member.txid;
-        let empty = PackageVerdict { txid, other_wtxid: None, vsize: None, fees: None, error: None };
+        let empty =
+            PackageVerdict { txid, other_wtxid: None, vsize: None, fees: None, error: None, cause: Cause::default() };
 
         // A parent that was refused alone may have been accepted with its child.
         if mempool.contains(&txid) {

@@ -3,7 +3,6 @@
 //! The UTXO set forgets a spent coin, so to IN-01 a double spend and an invented coin look the same. The store's
 //! history tells them apart. It is searched only for an answer to a client, never for a peer.
 
-use serde::Serialize;
 use serde_json::json;
 use tally_consensus::error::{RuleError, RuleId};
 use tally_node_core::mempool::MempoolError;
@@ -15,15 +14,6 @@ use tally_rpc::rules::{Cause, Refusal};
 
 use super::spenders::{Search, Spender};
 use crate::rpc::{Context, mempool_error};
-
-/// One entry of a list of verdicts, with the cause if it is a refusal.
-#[derive(Serialize)]
-pub(super) struct WithCause<T> {
-    #[serde(flatten)]
-    pub verdict: T,
-    #[serde(flatten)]
-    pub cause: Cause,
-}
 
 pub(super) fn of_rule(error: &RuleError) -> Refusal {
     let coin = match error {

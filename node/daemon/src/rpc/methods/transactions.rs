@@ -25,7 +25,7 @@ use tally_rpc::transaction::{AcceptVerdict, BaseFee};
 
 use super::chain::verbosity;
 use super::lookup::{find, place_of, spent_coins};
-use super::refusals::{self, WithCause};
+use super::refusals;
 use super::transaction_info::{Details, transaction_info};
 use super::{arguments_of, json_of};
 use crate::driver::{Core, NodeHandle, Stopped};
@@ -228,17 +228,17 @@ pub(super) async fn testmempoolaccept(context: &Context, arguments: &Arguments) 
     json_of(&verdicts)
 }
 
-fn verdict(transaction: &Transaction, outcome: Result<Accepted, Refusal>) -> WithCause<AcceptVerdict> {
+fn verdict(transaction: &Transaction, outcome: Result<Accepted, Refusal>) -> AcceptVerdict {
     let accepted = outcome.as_ref().ok();
-    let verdict = AcceptVerdict {
+    AcceptVerdict {
         txid: transaction.txid(),
         wtxid: transaction.wtxid(),
         allowed: accepted.is_some(),
         vsize: accepted.map(|accepted| accepted.size as u64),
         fees: accepted.map(|accepted| BaseFee { base: accepted.fee }),
         reject_reason: outcome.as_ref().err().map(|refusal| refusal.reason.clone()),
-    };
-    WithCause { verdict, cause: outcome.err().map(|refusal| refusal.cause).unwrap_or_default() }
+        cause: outcome.err().map(|refusal| refusal.cause).unwrap_or_default(),
+    }
 }
 
 pub(crate) const SEND_METHOD: &str = "sendrawtransaction";
