@@ -66,7 +66,7 @@ impl Chain {
                     Some(_) => Vec::new(),
                     None => addresses.iter().flat_map(|(address, number)| transactions(address, *number)).collect(),
                 };
-                json!(AddressHistory { height, tip, transactions, next: None })
+                json!(AddressHistory { height, tip, transactions, next: None, history_from: None })
             }
             "getaddressutxos" => {
                 let utxos = asked().0.into_iter().map(|(address, number)| coin(address, number)).collect();

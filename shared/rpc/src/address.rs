@@ -105,6 +105,9 @@ pub struct AddressHistory {
     /// Set if this is only a part: the next question's `after`. Parts have whole blocks, the mempool comes last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// The first block whose transactions the node knows, if it began with a snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history_from: Option<Height>,
 }
 
 /// One transaction that pays or spends from the given addresses.

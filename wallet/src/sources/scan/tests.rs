@@ -220,7 +220,8 @@ impl AddressIndex for FakeNode {
         }
 
         self.sent += transactions.len();
-        Ok(Some(AddressHistory { height, tip, transactions, next: end.map(|end| self.hash(end.get()).to_string()) }))
+        let next = end.map(|end| self.hash(end.get()).to_string());
+        Ok(Some(AddressHistory { height, tip, transactions, next, history_from: None }))
     }
 
     fn coins(&mut self, of: &[Address], after: Option<String>) -> Result<AddressUtxos, NodesError> {

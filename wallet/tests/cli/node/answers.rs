@@ -125,7 +125,13 @@ impl Ledger {
             }
         }
         let transactions = transactions.into_values().collect();
-        Ok(json!(AddressHistory { height: self.tip, tip: self.tip_hash(), transactions, next: None }))
+        Ok(json!(AddressHistory {
+            height: self.tip,
+            tip: self.tip_hash(),
+            transactions,
+            next: None,
+            history_from: None
+        }))
     }
 
     /// The transaction as hex, or with verbosity 2 as `wallet transaction` reads it.

@@ -142,21 +142,12 @@ pub(super) async fn getaddressutxos(context: &Context, arguments: &Arguments) ->
     at_one_moment(context, query, move |at, query| answer_coins(at, query, after)).await
 }
 
-#[derive(Debug, serde::Serialize)]
-pub struct KnownHistory {
-    #[serde(flatten)]
-    history: AddressHistory,
-    /// The first block whose transactions the node knows, if it began with a snapshot.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    history_from: Option<Height>,
-}
-
 /// The transactions of the chain, block by block, and then those of the mempool.
-pub(super) async fn getaddresshistory(context: &Context, arguments: &Arguments) -> Result<KnownHistory> {
+pub(super) async fn getaddresshistory(context: &Context, arguments: &Arguments) -> Result<AddressHistory> {
     let query = Query::read(context, arguments)?;
     let after = query.after.as_deref().map(HistoryPlace::parse).transpose()?;
     let history = at_one_moment(context, query, move |at, query| answer_history(at, query, after)).await?;
-    Ok(KnownHistory { history, history_from: context.store.history_from() })
+    Ok(AddressHistory { history_from: context.store.history_from(), ..history })
 }
 
 /// The end of a part: a whole block, or after the tip a transaction of the mempool.
@@ -203,7 +194,7 @@ fn answer_history(at: &Moment<'_>, query: &Query, after: Option<HistoryPlace>) -
         has_more.then_some(HistoryPlace { block: at.tip, waiting: last })
     };
     let next = query.next(next.map(HistoryPlace::to_text))?;
-    Ok(AddressHistory { height: at.height, tip: at.tip, transactions, next })
+    Ok(AddressHistory { height: at.height, tip: at.tip, transactions, next, history_from: None })
 }
 
 /// The mempool transactions after the end of the last part.

@@ -49,7 +49,7 @@ use serde::Serialize;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::node::Node;
-use tally_rpc::address::AddressUtxos;
+use tally_rpc::address::{AddressHistory, AddressUtxos};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::chain::BlockInfo;
 use tally_rpc::error::{INVALID_REQUEST, RpcError};
@@ -144,7 +144,7 @@ pub(super) enum Answer {
     Value(Value),
     // Long results are written directly: a `Value` takes ten times as much memory.
     Block(Box<BlockInfo>),
-    History(address::KnownHistory),
+    History(AddressHistory),
     Mempool(RawMempool),
     Utxos(AddressUtxos),
 }
