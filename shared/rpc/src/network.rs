@@ -1,5 +1,8 @@
 //! Results about peers.
 
+use std::fmt;
+use std::net::SocketAddr;
+
 use serde::{Deserialize, Serialize};
 use tally_primitives::units::FeeRate;
 
@@ -69,6 +72,60 @@ pub struct PeerInfo {
     /// Its identity, if the connection is encrypted (not in Core).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<String>,
+    /// How the connection came about (not in Core).
+    #[serde(flatten)]
+    pub route: Route,
+}
+
+/// How a connection came about.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Route {
+    /// The protocol that carries the messages.
+    pub carrier: Carrier,
+    /// How the node has found the peer.
+    pub reached_by: ReachedBy,
+    /// The rendezvous node that has introduced both sides, if one did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub meeting_point: Option<SocketAddr>,
+}
+
+/// The protocol that carries the messages of a connection.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Carrier {
+    /// One stream over TCP.
+    #[default]
+    Tcp,
+    /// QUIC over UDP.
+    Quic,
+}
+
+/// How a node has found a peer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ReachedBy {
+    /// One side knew the other's address.
+    #[default]
+    Address,
+    /// The node's proxy has connected to it.
+    Proxy,
+    /// A look-up has found its address.
+    Identity,
+    /// A rendezvous node has introduced both sides.
+    Meeting,
+}
+
+impl fmt::Display for Route {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.carrier == Carrier::Quic { "QUIC" } else { "TCP" })?;
+        match (self.meeting_point, self.reached_by) {
+            (Some(meeting_point), _) => write!(f, ", through rendezvous node {meeting_point}"),
+            (None, ReachedBy::Identity) => f.write_str(", found by its identity"),
+            (None, ReachedBy::Proxy) => f.write_str(", through the proxy"),
+            (None, _) => Ok(()),
+        }
+    }
 }
 
 /// Why there is a connection.

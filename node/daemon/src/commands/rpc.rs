@@ -18,13 +18,13 @@ use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere
 use tally_rpc::arguments::from_command_line;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
+use tally_rpc::network::Route;
 use tally_rpc::node_file::NodeFile;
 
 use super::config::settings::LocationArgs;
 use super::config::{Location, default_data_dir};
 use super::{print, print_json};
 use crate::machine::{CommandError, Result, exit_code};
-use crate::network::link::Route;
 
 /// Which node to ask, and as whom.
 #[derive(Debug, Args)]

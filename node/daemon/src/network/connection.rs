@@ -15,6 +15,7 @@ use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::sync::lock;
 use tally_process::system::limit_unsent;
 use tally_quic::PeerStreams;
+use tally_rpc::network::{Carrier, ReachedBy, Route};
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::frame::{MAX_PIECE_BYTES, encode_piece};
 use tally_wire::identity::{KEY_BYTES, NodeId, NodeKey};
@@ -26,7 +27,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 
-use super::link::{Carrier, Link, QueueState, Queued, Queues, ReachedBy, Route, Traffic, is_urgent};
+use super::link::{Link, QueueState, Queued, Queues, Traffic, is_urgent};
 use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Remote, Transport};
 use crate::machine::task::boxed;
 use crate::machine::{self, CommandError, KEY_FILE, clock};

@@ -1,11 +1,9 @@
 //! The driver's side of a connection, whatever carries it: two queues of messages, and what is known about the line.
 
-use std::fmt;
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use serde::{Deserialize, Serialize};
+use tally_rpc::network::Route;
 use tally_wire::identity::NodeId;
 use tally_wire::{Message, Services};
 use tokio::sync::{mpsc, oneshot};
@@ -173,47 +171,5 @@ pub struct Traffic {
 impl Traffic {
     pub fn offers(&self, services: Services) -> bool {
         self.services.get().is_some_and(|theirs| theirs.contains(services))
-    }
-}
-
-/// How a connection came about.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Route {
-    pub carrier: Carrier,
-    pub reached_by: ReachedBy,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub meeting_point: Option<SocketAddr>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Carrier {
-    #[default]
-    Tcp,
-    Quic,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ReachedBy {
-    #[default]
-    Address,
-    Proxy,
-    /// A look-up has found its address.
-    Identity,
-    /// A meeting point has introduced both sides.
-    Meeting,
-}
-
-impl fmt::Display for Route {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.carrier == Carrier::Quic { "QUIC" } else { "TCP" })?;
-        match (self.meeting_point, self.reached_by) {
-            (Some(meeting_point), _) => write!(f, ", through rendezvous node {meeting_point}"),
-            (None, ReachedBy::Identity) => f.write_str(", found by its identity"),
-            (None, ReachedBy::Proxy) => f.write_str(", through the proxy"),
-            (None, _) => Ok(()),
-        }
     }
 }

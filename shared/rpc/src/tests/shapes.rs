@@ -165,6 +165,7 @@ fn peers_and_bans() {
         "inbound": false, "startingheight": 0, "synced_headers": -1, "synced_blocks": -1, "inflight": [7],
         "connection_type": "manual", "relaytxes": true, "last_transaction": 0, "last_block": 9,
         "bip152_hb_to": true, "bip152_hb_from": false, "minfeefilter": 1000, "transport_protocol_type": "v1",
+        "carrier": "tcp", "reached_by": "address",
     });
     let info: PeerInfo = golden(peer.clone());
     assert_eq!(info.pingtime, None);
@@ -173,6 +174,9 @@ fn peers_and_bans() {
     peer["connection_type"] = json!("block-relay-only");
     peer["transport_protocol_type"] = json!("v2");
     peer["node_id"] = json!(HASH);
+    peer["carrier"] = json!("quic");
+    peer["reached_by"] = json!("meeting");
+    peer["meeting_point"] = json!("127.0.0.1:9740");
     let info: PeerInfo = golden(peer);
     assert_eq!(info.connection_type, ConnectionType::BlockRelayOnly);
     let mut banned = json!({

@@ -10,10 +10,10 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use serde::Serialize;
-use serde_json::Value;
 use tally_meet::output::NoWay;
 use tally_primitives::sync::lock;
 use tally_rpc::client::ClientError;
+use tally_rpc::network::ReachedBy;
 use tally_rpc::node_log;
 use tally_testnet_core::topology::{self, Link};
 
@@ -87,7 +87,7 @@ pub struct Traversal {
     pub to: String,
     pub routers: [Router; 2],
     /// As in `getpeerinfo`; null without a connection.
-    pub reached_by: Option<String>,
+    pub reached_by: Option<ReachedBy>,
     /// Why there is no connection, if the node has said it.
     pub problem: Option<String>,
 }
@@ -105,9 +105,9 @@ impl Traversal {
 
 impl fmt::Display for Traversal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let how = match self.reached_by.as_deref() {
-            Some("address") => "by its address",
-            Some("meeting") => "by its identity, after hole punching",
+        let how = match self.reached_by {
+            Some(ReachedBy::Address) => "by its address",
+            Some(ReachedBy::Meeting) => "by its identity, after hole punching",
             Some(_) => "by its identity",
             None if self.is_blocked() => "not connected: these routers let no connection through",
             None => "not connected",
@@ -122,7 +122,7 @@ impl fmt::Display for Traversal {
 pub fn calls(layout: &Layout, state: &State) -> Vec<Traversal> {
     let ask = |node: &NodeState| {
         let client = client(layout, node)?;
-        let peers: Vec<Value> = client.call("getpeerinfo", Vec::new()).ok()?;
+        let peers = client.peer_info().ok()?;
         Some((client.network_info().ok()?.node_id?, peers))
     };
     let nodes: Vec<_> =
@@ -131,8 +131,8 @@ pub fn calls(layout: &Layout, state: &State) -> Vec<Traversal> {
         let ((from, own_router, own), (to, other_router, other)) = (&nodes[link.from], &nodes[link.to]);
         let (mut reached_by, mut problem) = (None, None);
         if let (Some((_, peers)), Some((id, _))) = (own, other) {
-            match peers.iter().find(|peer| peer["node_id"] == *id && peer["inbound"] == false) {
-                Some(peer) => reached_by = peer["reached_by"].as_str().map(str::to_owned),
+            match peers.iter().find(|peer| peer.node_id.as_ref() == Some(id) && !peer.inbound) {
+                Some(peer) => reached_by = Some(peer.route.reached_by),
                 None => problem = problem_with(layout, from, id),
             }
         }

@@ -2,7 +2,6 @@
 
 use std::sync::atomic::Ordering;
 
-use serde::Serialize;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::node::NodeConfig;
@@ -27,7 +26,6 @@ use crate::driver::Core;
 use crate::driver::arrivals::is_public;
 use crate::machine::task::blocking;
 use crate::machine::{self, BANS_FILE, clock};
-use crate::network::link::Route;
 use crate::rpc::{Context, Result};
 
 const DEFAULT_BAN_SECONDS: u64 = 24 * 60 * 60;
@@ -59,16 +57,7 @@ pub(super) async fn getarrivals(context: &Context, arguments: &Arguments) -> Res
     json_of(&found.await?)
 }
 
-/// One entry of `getpeerinfo`.
-#[derive(Serialize)]
-pub(crate) struct ConnectedPeer {
-    #[serde(flatten)]
-    pub info: PeerInfo,
-    #[serde(flatten)]
-    pub route: Route,
-}
-
-pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
+pub(crate) fn describe(core: &Core, peer: &CorePeer) -> PeerInfo {
     let traffic = core.connections.traffic(peer.id);
     let count = |counter: fn(&crate::network::Traffic) -> &std::sync::atomic::AtomicU64| {
         traffic.map_or(0, |traffic| counter(traffic).load(Ordering::Relaxed))
@@ -77,7 +66,8 @@ pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
     let as_seconds = |millis: u64| millis as f64 / 1000.0;
     let inbound = peer.direction == Direction::Inbound;
     let identity = traffic.and_then(|traffic| traffic.identity.get());
-    let info = PeerInfo {
+
+    PeerInfo {
         id: peer.id.0,
         addr: peer.place(),
         listen_port: peer.listen_address.map_or(0, |address| address.port()),
@@ -111,8 +101,8 @@ pub(crate) fn describe(core: &Core, peer: &CorePeer) -> ConnectedPeer {
         minfeefilter: peer.fee_filter,
         transport_protocol_type: if identity.is_some() { "v2" } else { "v1" }.to_owned(),
         node_id: identity.map(ToString::to_string),
-    };
-    ConnectedPeer { info, route: traffic.map(|traffic| traffic.route).unwrap_or_default() }
+        route: traffic.map(|traffic| traffic.route).unwrap_or_default(),
+    }
 }
 
 /// The height of the last block that a peer's best chain and the active chain have in common.

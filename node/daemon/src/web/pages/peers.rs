@@ -2,12 +2,12 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
-use tally_node_core::node::peers::peer::PeerInfo;
+use tally_node_core::node::peers::peer::PeerInfo as CorePeer;
 use tally_primitives::units::Height;
-use tally_rpc::network::ConnectionType;
+use tally_rpc::network::{ConnectionType, PeerInfo};
 
 use super::App;
-use crate::rpc::methods::network::{ConnectedPeer, describe};
+use crate::rpc::methods::network::describe;
 use crate::web::parts::{self, Page, Result};
 
 #[derive(Serialize)]
@@ -18,7 +18,7 @@ pub(super) struct PeersPage {
 #[derive(Serialize)]
 struct PeerRow {
     #[serde(flatten)]
-    peer: ConnectedPeer,
+    peer: PeerInfo,
     /// The highest block that it has announced, or that we have sent to it.
     height: Option<Height>,
 }
@@ -26,7 +26,7 @@ struct PeerRow {
 pub(super) async fn read(app: &App) -> Result<PeersPage> {
     let peers = app.context.node.call(|core, now| {
         let ready = core.node.peers(now).filter(|peer| peer.ready);
-        let height = |peer: &PeerInfo| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
+        let height = |peer: &CorePeer| peer.best_known.map(|(_, height)| height).max(peer.sent_height);
         ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
     });
     Ok(PeersPage { peers: peers.await? })
@@ -62,7 +62,7 @@ impl Page for PeersPage {
     }
 }
 
-fn row(PeerRow { peer: ConnectedPeer { info: peer, route }, height }: &PeerRow) -> Markup {
+fn row(PeerRow { peer, height }: &PeerRow) -> Markup {
     html! {
         tr {
             td { (peer.addr) }
@@ -70,7 +70,7 @@ fn row(PeerRow { peer: ConnectedPeer { info: peer, route }, height }: &PeerRow) 
             td {
                 (kind(peer.connection_type))
                 @if peer.transport_protocol_type == "v1" { ", " span.warn { "not encrypted" } }
-                br; span.faint { (route) }
+                br; span.faint { (peer.route) }
             }
             td.number { @if let Some(ping) = peer.pingtime { (format!("{:.1} ms", ping * 1000.0)) } @else { "–" } }
             td.number { @if let Some(height) = height { (height) } @else { "–" } }
