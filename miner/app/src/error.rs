@@ -78,7 +78,7 @@ impl MinerError {
                 ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } | ClientError::Rpc(_),
             )
             | MinerError::LoginRefused { .. } => 4,
-            MinerError::Node(ClientError::Unreachable { .. })
+            MinerError::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. })
             | MinerError::ServerUnreachable { .. }
             | MinerError::Testnet(_) => 5,
             MinerError::Engine(_)
@@ -106,7 +106,7 @@ impl MinerError {
             MinerError::BadHeader { .. } => Some("a header has 160 digits; `node inspect header` shows its fields"),
             MinerError::NoNonce => Some("change the time, the version or the transactions, and try again"),
             MinerError::KernelUnavailable { .. } => Some("`miner kernels` lists those that do"),
-            MinerError::Node(ClientError::Unreachable { .. }) => {
+            MinerError::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => {
                 Some("start the node, or name it with --rpc and --cookie; with --wait the miner waits for it")
             }
             MinerError::Node(ClientError::Unauthorized { .. }) => Some(

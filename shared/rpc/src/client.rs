@@ -120,9 +120,12 @@ impl Default for Timeouts {
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "each message names its fields")]
 pub enum ClientError {
-    /// Nobody answers there, or not in time.
+    /// Nobody answers there, or the connection broke.
     #[error("cannot reach the node at {url}: {reason}")]
     Unreachable { url: String, reason: String },
+    /// A time limit has passed. A node that is too busy fails in this way, but one that is down refuses at once.
+    #[error("cannot reach the node at {url}: timeout: {limit}")]
+    Timeout { url: String, limit: String },
     /// The node refuses the credentials, or the file with them cannot be used.
     #[error("the node at {url} does not let us in: {reason}")]
     Unauthorized { url: String, reason: String },
@@ -150,15 +153,7 @@ impl ClientError {
     pub fn is_connection_failure(&self) -> bool {
         !matches!(self, ClientError::Rpc(_))
     }
-
-    /// Whether a time limit has passed. A node that is too busy fails in this way, but one that is down refuses at once.
-    pub fn is_timeout(&self) -> bool {
-        matches!(self, ClientError::Unreachable { reason, .. } if reason.starts_with(TIMEOUT))
-    }
 }
-
-/// The beginning of the reason if a time limit has passed. [`ClientError`] is stable, so it cannot get a variant for that.
-const TIMEOUT: &str = "timeout: ";
 
 /// A client of one node. It may be shared between threads.
 #[derive(Debug)]
@@ -452,7 +447,7 @@ impl Client {
 
     fn transport_error(&self, error: ureq::Error) -> ClientError {
         match error {
-            ureq::Error::Timeout(limit) => self.unreachable(format!("{TIMEOUT}{limit}")),
+            ureq::Error::Timeout(limit) => ClientError::Timeout { url: self.url.clone(), limit: limit.to_string() },
             error => self.unreachable(error),
         }
     }

@@ -252,7 +252,6 @@ fn nobody_there() {
     let error = Client::new(closed.url(), Auth::None).block_count().expect_err("nobody");
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
     assert!(error.to_string().starts_with("cannot reach the node at http://127.0.0.1:"), "{error}");
-    assert!(!error.is_timeout(), "{error}");
 }
 
 #[test]
@@ -261,10 +260,12 @@ fn silence_ends_at_the_time_limit() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("bound");
     let timeouts = Timeouts { call: Duration::from_millis(50), ..Timeouts::default() };
-    let client = Client::with_timeouts(format!("http://{address}"), Auth::None, timeouts);
-    let error = client.block_count().expect_err("silence");
-    assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
-    assert!(error.is_timeout(), "{error}");
+
+    for scheme in ["http", "https"] {
+        let client = Client::with_timeouts(format!("{scheme}://{address}"), Auth::None, timeouts);
+        let error = client.block_count().expect_err("silence");
+        assert!(matches!(error, ClientError::Timeout { .. }), "{error:?}");
+    }
 }
 
 #[test]

@@ -286,7 +286,7 @@ impl<'a> Session<'a> {
         let ids: Vec<&String> = items.iter().map(|(_, id)| id).collect();
         let senders = match self.client.call::<Vec<Option<Arrival>>>("getarrivals", vec![json!(ids)]) {
             Ok(arrivals) => arrivals.iter().map(|arrival| self.observer.sender_of(arrival.as_ref())).collect(),
-            Err(ClientError::Unreachable { .. }) => return Err(Over),
+            Err(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => return Err(Over),
             Err(_) => vec![Sender::Unknown; items.len()],
         };
 

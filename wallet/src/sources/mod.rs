@@ -360,10 +360,17 @@ impl Node {
     fn note_failure(&mut self, error: &ClientError) {
         self.is_running = match error {
             ClientError::Rpc(_) => true,
-            ClientError::BadAnswer { .. } => self.is_checked,
-            ClientError::Unreachable { .. } => self.is_checked && error.is_timeout(),
-            ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } => false,
+            ClientError::BadAnswer { .. } | ClientError::Timeout { .. } => self.is_checked,
+            ClientError::Unreachable { .. } | ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } => false,
         };
+    }
+}
+
+/// Whether the node may have carried out a call whose answer never arrived.
+fn is_answer_lost(error: &ClientError) -> bool {
+    match error {
+        ClientError::Unreachable { .. } | ClientError::Timeout { .. } | ClientError::BadAnswer { .. } => true,
+        ClientError::Rpc(_) | ClientError::Unauthorized { .. } | ClientError::Untrusted { .. } => false,
     }
 }
 
@@ -444,7 +451,7 @@ impl RpcNodes {
             // If this fails, the node has not got the transaction.
             node.block_hash(Height::GENESIS)?;
             submit(node).inspect_err(|error| {
-                if let ClientError::Unreachable { .. } | ClientError::BadAnswer { .. } = error {
+                if is_answer_lost(error) {
                     doubts.borrow_mut().push(error.to_string());
                 }
             })

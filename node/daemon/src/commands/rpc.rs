@@ -108,7 +108,7 @@ struct NodeClient {
 
 fn call(node: &NodeClient, method: &str, params: Vec<Value>) -> Result<Value> {
     node.client.call(method, params).map_err(|error| match error {
-        ClientError::Unreachable { .. } if node.data_dir.as_deref().is_some_and(is_starting) => {
+        ClientError::Unreachable { .. } | ClientError::Timeout { .. } if node.data_dir.as_deref().is_some_and(is_starting) => {
             CommandError::new(exit_code::UNREACHABLE, &"the node is starting, and does not answer yet").with_hint(
                 "try again later: its log shows the progress. If you have not started it, it is stopping, or `node check` or `node reindex` is at work",
             )
@@ -209,7 +209,7 @@ fn failure(error: &ClientError) -> CommandError {
             "for a node of this machine, give its --data-dir. For any other, give --user and --password, a token \
              (`node token` makes one), or a certificate (`node user` makes one)",
         ),
-        ClientError::Unreachable { .. } => {
+        ClientError::Unreachable { .. } | ClientError::Timeout { .. } => {
             let hint = "is the node running, with this --network and --data-dir? If it has an --rpc-user, give --user and --password";
             let is_running = testnet::find(None).is_ok_and(|testnet| testnet.is_running());
             let local = match is_running {

@@ -57,12 +57,19 @@ impl<In: Transport> Connector<In> for TlsConnector {
             ClientConnection::new(Arc::new(config), name).map_err(|error| Failure::Other(error.to_string()))?;
         let mut socket = TransportAdapter::new(transport.boxed(), Arc::clone(&details.current_time));
         socket.set_timeout(details.timeout);
-        connection.complete_io(&mut socket).map_err(|error| {
-            if is_distrust(&error) { Failure::Distrust(explain(&error)) } else { Failure::Other(explain(&error)) }
-        })?;
+        connection.complete_io(&mut socket).map_err(handshake_error)?;
         let (input, output) = (details.config.input_buffer_size(), details.config.output_buffer_size());
         let stream = StreamOwned::new(connection, socket);
         Ok(Some(Either::B(Encrypted { buffers: LazyBuffers::new(input, output), stream })))
+    }
+}
+
+/// The socket's own errors, such as a timeout, arrive wrapped in an I/O error. They keep their kind.
+fn handshake_error(error: std::io::Error) -> Error {
+    match error.downcast::<Error>() {
+        Ok(of_socket) => of_socket,
+        Err(error) if is_distrust(&error) => Failure::Distrust(explain(&error)).into(),
+        Err(error) => Failure::Other(explain(&error)).into(),
     }
 }
 

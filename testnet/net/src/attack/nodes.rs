@@ -51,7 +51,7 @@ impl NamedNode {
     /// merchant's or the attacker's node misses both attempts, which take a minute together.
     fn try_read<T>(&self, call: impl Fn(&Client) -> Result<T, ClientError>) -> Result<T, ClientError> {
         match call(&self.client) {
-            Err(error) if error.is_timeout() && self.is_needed => call(&self.client),
+            Err(ClientError::Timeout { .. }) if self.is_needed => call(&self.client),
             answer => answer,
         }
     }

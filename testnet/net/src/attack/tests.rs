@@ -313,14 +313,15 @@ fn bob_never_sees_four_of_three() {
 fn only_a_timed_out_read_is_repeated() {
     // The calls never use this client.
     let node = NamedNode::new("node-1", Client::new("unused.invalid", Auth::None));
-    let attempts = |reason: &str, failures: u32| {
+    let timeout = || ClientError::Timeout { url: String::new(), limit: "global".to_owned() };
+    let refusal = || ClientError::Unreachable { url: String::new(), reason: "connection refused".to_owned() };
+    let attempts = |error: fn() -> ClientError, failures: u32| {
         let count = Cell::new(0);
-        let error = || ClientError::Unreachable { url: String::new(), reason: reason.to_owned() };
         let answer = node.read(|_| if count.replace(count.get() + 1) < failures { Err(error()) } else { Ok(()) });
         answer.map(|()| count.get()).map_err(|_| count.get())
     };
 
-    assert_eq!(attempts("timeout: global", 1), Ok(2));
-    assert_eq!(attempts("timeout: global", 100), Err(2));
-    assert_eq!(attempts("connection refused", 1), Err(1));
+    assert_eq!(attempts(timeout, 1), Ok(2));
+    assert_eq!(attempts(timeout, 100), Err(2));
+    assert_eq!(attempts(refusal, 1), Err(1));
 }

@@ -221,9 +221,9 @@ impl ShowError {
             Self::Usage(_) => Code::Usage,
             Self::NotFound(_) | Self::Output(_) | Self::Node(ClientError::BadAnswer { .. }) => Code::Failure,
             Self::Wait { .. } => Code::NotConfirmed,
-            Self::Testnet(_) | Self::NoSuchNode { .. } | Self::Node(ClientError::Unreachable { .. }) => {
-                Code::Unreachable
-            }
+            Self::Testnet(_)
+            | Self::NoSuchNode { .. }
+            | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => Code::Unreachable,
             Self::Node(_) => Code::Refused,
             Self::Wallet(error) => error.exit_code(),
         }
@@ -231,7 +231,7 @@ impl ShowError {
 
     fn hint(&self) -> Option<&'static str> {
         Some(match self {
-            Self::Testnet(_) | Self::Node(ClientError::Unreachable { .. }) => {
+            Self::Testnet(_) | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => {
                 "name another node with --network NAME, or with --rpc URL --cookie FILE"
             }
             Self::NoSuchNode { .. } => "`testnet start NODE` starts a node that is down",
