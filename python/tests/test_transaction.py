@@ -81,6 +81,6 @@ def test_transaction_packed_by_hand_pays(net: Network) -> None:
     signature = keys.sign(secret, node.message_to_sign(again))
     with pytest.raises(Refused, match=f"double spend: {txid} spent coin") as refused:
         node.send_transaction(again[:48] + pack("<I", 0) + key + one + signature + pack("<Q", 0) + again[48:])
-    assert refused.value.rule == Refused("1 of its inputs are missing or spent").rule == "IN-01"
+    assert refused.value.rule == "IN-01"
     with pytest.raises(TallyError, match="knows no coin"):
         node.message_to_sign(version + one + bytes(36) + one + to_bob + memo)

@@ -119,13 +119,11 @@ class TallyWarning(UserWarning):
     """What a wallet, or another program of Tallystick, warns of."""
 
 
-# Commands and released nodes give their reasons only in words. The functions below read them, and tests/test_errors.py tries each on the real programs.
+# Commands give their reasons only in words. The functions below read them, and tests/test_errors.py tries each on the real programs.
 
 
 def rule_in(message: str) -> str | None:
-    """For answers that are only text, from a command or a released node: `high-hash: HDR-01: …`."""
-    if "missing or spent" in message:
-        return "IN-01"
+    """For answers that are only text, from a command or from `submitblock`: `high-hash: HDR-01: …`."""
     found = re.search(r"\b([A-Z]{2,}-\d+): ", message)
     return found.group(1) if found else None
 

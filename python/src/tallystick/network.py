@@ -112,7 +112,6 @@ class Network:
                     stdout=subprocess.PIPE,
                     stderr=errors,
                     text=True,
-                    # Earlier versions of the program ignore this: their blocks take longer.
                     env={**programs.environment(), "TALLY_TESTNET_MADE_FOR": MADE_FOR},
                     **programs.SHIELDED,
                 )

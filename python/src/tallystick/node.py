@@ -208,11 +208,7 @@ class Node:
 
     def _rule_against(self, block: str) -> str | None:
         """The first rule that a block breaks. BIP 22 leaves no room for it in the answer of `submitblock`."""
-        try:
-            steps = self.rpc.checkblock(block)["steps"]
-        except Refused:
-            # A released node lacks the method.
-            return None
+        steps = self.rpc.checkblock(block)["steps"]
         return next((step["rule"] for step in steps if "rule" in step), None)
 
     def connect(self, *, shake_hands: bool = True) -> Peer:

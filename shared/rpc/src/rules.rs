@@ -10,18 +10,11 @@ use crate::error::RpcError;
 /// The [`Cause::relay_rule`] if too many unconfirmed transactions would depend on each other, or if they would be too large.
 pub const CLUSTER_LIMIT: &str = "cluster-limit";
 
-/// Released nodes that send no [`Cause`] have these words in such a refusal. The mempool's own messages may change.
-const CLUSTER_LIMIT_OF_RELEASED_NODES: &str = "unconfirmed transactions that depend on each other";
-
 impl RpcError {
     /// Whether the node refuses a transaction for [`CLUSTER_LIMIT`], so that the next block may help.
     pub fn is_cluster_limit(&self) -> bool {
         let cause = self.data.as_ref().and_then(|data| Cause::deserialize(data).ok());
-
-        match cause.and_then(|cause| cause.relay_rule) {
-            Some(rule) => rule == CLUSTER_LIMIT,
-            None => self.message.contains(CLUSTER_LIMIT_OF_RELEASED_NODES),
-        }
+        cause.and_then(|cause| cause.relay_rule).is_some_and(|rule| rule == CLUSTER_LIMIT)
     }
 }
 

@@ -379,12 +379,9 @@ fn merged_coins_may_wait_for_a_block() {
 #[test]
 fn advice_follows_the_cause_of_a_refusal() {
     let advice = "hint: wait for the next block, and try again\n";
-    let of_released_node = "with the unconfirmed transactions that depend on each other it has 200276 bytes; at most \
-                            101000 are allowed";
     let cases = [
         ("the family is too large", Some("cluster-limit"), true),
-        (of_released_node, None, true),
-        (of_released_node, Some("min-fee"), false),
+        ("the family is too large", Some("min-fee"), false),
         ("the family is too large", None, false),
     ];
 

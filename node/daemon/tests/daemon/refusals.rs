@@ -46,8 +46,7 @@ fn a_double_spend_names_its_coin_and_spender() {
     assert_eq!(steps(&node, "checktransaction", &second), "passed IN-01 passed passed");
 
     let Err(ClientError::Rpc(error)) = node.try_call("sendrawtransaction", &[hex_of(&second)]) else { panic!() };
-    let reason =
-        format!("IN-01: double spend: {txid} spent coin {coin} in block 1; 1 of its inputs is missing or spent");
+    let reason = format!("IN-01: double spend: {txid} spent coin {coin} in block 1");
     assert_eq!((error.code, &error.message), (-25, &reason));
     assert_eq!(error.data, Some(json!({"rule": "IN-01", "coin": coin, "spent_by": txid, "spent_at": 1})));
 

@@ -31,10 +31,7 @@ pub(super) async fn of_transaction(context: &Context, txid: Txid, error: &Mempoo
     if let MempoolError::MissingInputs { missing } = error
         && let Some(coin) = missing.first()
     {
-        // Released clients look for "missing or spent".
-        let Refusal { reason, cause } = of_missing_coin(context, *coin, Some(txid)).await;
-        let verb = if missing.len() == 1 { "is" } else { "are" };
-        return Refusal { reason: format!("{reason}; {} of its inputs {verb} missing or spent", missing.len()), cause };
+        return of_missing_coin(context, *coin, Some(txid)).await;
     }
 
     let spent_by = match error {
