@@ -539,8 +539,6 @@ calls! {
     set_clock_ahead(seconds: u32) -> u64 = "setclockahead" [seconds];
     /// In seconds.
     uptime() -> u64 = "uptime" [];
-    /// Seconds by which the times of the newest blocks are behind the date.
-    clock_behind() -> u32 = "getclockbehind" [];
     clocks() -> Clocks = "getclocks" [];
     /// Returns the node's last text.
     stop() -> String = "stop" [];

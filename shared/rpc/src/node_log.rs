@@ -1,6 +1,4 @@
 //! The lines of a node's log that a local testnet reads. They are written and recognised here, so that both change together.
-//!
-//! A testnet may also run released nodes, whose lines begin with the same words.
 
 use std::fmt::Display;
 

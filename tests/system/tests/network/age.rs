@@ -35,7 +35,7 @@ fn play(blocks: u32) {
     assert_eq!(answer("wallet -w bob balance")["confirmed"], before + 1_250_000_000);
 
     // The new block leaves out the night, and nobody is told that it is hours old.
-    assert!(net.client(0).clock_behind().expect("an answer") > NIGHT_SECONDS - 60);
+    assert!(net.client(0).call::<u32>("getclockbehind", Vec::new()).expect("an answer") > NIGHT_SECONDS - 60);
     let shown = tally(&format!("show {}", blocks + 1));
     assert!(shown.contains("h behind the machine's") && !shown.contains("h ago"), "{shown}");
 

@@ -1,6 +1,7 @@
 //! The balance and the coins of an address, or of a person of the local testnet.
 //!
-//! A miner may have a million coins, so the text comes from the node's summary. Only `--json` and older nodes need all coins.
+//! A miner may have a million coins, so the text comes from the node's summary. All coins are needed only for
+//! `--json`, or if the node has no exact summary.
 
 use std::cmp::Reverse;
 

@@ -10,7 +10,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_process::signs;
 use tally_rpc::client::ClientError;
-use tally_rpc::error::{FORBIDDEN, METHOD_NOT_FOUND};
+use tally_rpc::error::FORBIDDEN;
 use tally_rpc::mempool::{MempoolEntry, MempoolQueue, QueuedBlock};
 
 use super::blocks::{fetch, summary};
@@ -27,8 +27,8 @@ const FIRST_BLOCKS: [&str; 3] = ["next block", "2nd", "3rd"];
 pub fn mempool(source: &Source) -> Result<Shown> {
     let entries: BTreeMap<Txid, MempoolEntry> = source.node.call("getrawmempool", vec![json!(true)])?;
     let queue = match source.node.mempool_queue() {
-        // An older node, or a token for other methods.
-        Err(ClientError::Rpc(error)) if matches!(error.code, METHOD_NOT_FOUND | FORBIDDEN) => None,
+        // A token for other methods.
+        Err(ClientError::Rpc(error)) if error.code == FORBIDDEN => None,
         answer => Some(answer?),
     };
 

@@ -105,13 +105,9 @@ impl Source {
         })
     }
 
-    /// An earlier version reports only how far its blocks are behind, or nothing.
+    /// The node's clocks, or this machine's if a token does not allow the question.
     pub fn clocks(&self) -> Clocks {
-        self.node.clocks().unwrap_or_else(|_| {
-            let mut clocks = Clocks::at(MachineTime(UnixTime::now().0));
-            clocks.behind_seconds = self.node.clock_behind().unwrap_or(0);
-            clocks
-        })
+        self.node.clocks().unwrap_or_else(|_| Clocks::at(MachineTime(UnixTime::now().0)))
     }
 
     /// How many nodes may be asked: at least one.

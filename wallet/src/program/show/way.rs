@@ -57,7 +57,7 @@ fn ask(node: &LocalNode, fate: &TransactionFate) -> Option<Memory> {
 
     let mut ids = vec![json!(fate.txid)];
     ids.extend(fate.place.block().map(|hash| json!(hash)));
-    // A released node lacks the method, but it may be the sender of others.
+    // A node that gives no answer here may still be the sender of others.
     let arrivals: Vec<Option<Arrival>> = client.call("getarrivals", vec![json!(ids)]).unwrap_or_default();
     let arrival = |index: usize| arrivals.get(index).cloned().flatten();
     Some(Memory { name: node.name.clone(), node_id, transaction: arrival(0), block: arrival(1) })

@@ -1,11 +1,11 @@
 //! The questions that a scan asks a node. Long answers come in pages, and each page may belong to another tip.
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
 use tally_rpc::address::{AddressHistory, AddressQuery, AddressUtxos};
+use tally_rpc::client::Client;
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 
 use crate::ledger::{KnownBlock, Transfer};
@@ -69,9 +69,8 @@ impl AddressIndex for RpcNodes {
     }
 
     fn snapshot_height(&mut self) -> Result<Option<Height>> {
-        // Older nodes say it only here.
-        let info: Option<Value> = unless_refused(self.ask(&|node| node.call("getblockchaininfo", Vec::new())))?;
-        Ok(info.and_then(|info| Height::deserialize(&info["snapshot"]["height"]).ok()))
+        let info = unless_refused(self.ask(&Client::blockchain_info))?;
+        Ok(info.and_then(|info| info.snapshot).map(|snapshot| snapshot.height))
     }
 }
 
