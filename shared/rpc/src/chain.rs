@@ -288,8 +288,7 @@ pub struct ChainTip {
     pub hash: BlockHash,
     /// Blocks from the active chain to it; 0 for the active tip.
     pub branchlen: u32,
-    /// How many of these blocks, from the lowest up, were once active (not in Core; older nodes leave it out).
-    #[serde(default)]
+    /// How many of these blocks, from the lowest up, were once active (not in Core).
     pub connectedlen: u32,
     /// What the node knows about the branch.
     pub status: ChainTipStatus,

@@ -50,22 +50,16 @@ pub struct PeerInfo {
     /// Why there is a connection.
     pub connection_type: ConnectionType,
     /// Whether the two exchange transactions.
-    #[serde(default)]
     pub relaytxes: bool,
     /// When it last sent a transaction that was new to the node.
-    #[serde(default)]
     pub last_transaction: u32,
     /// When it last sent the block that became the tip.
-    #[serde(default)]
     pub last_block: u32,
     /// Whether the node has asked the peer to send new blocks at once in compact form (high bandwidth in BIP 152).
-    #[serde(default)]
     pub bip152_hb_to: bool,
     /// Whether the peer has asked the node for the same.
-    #[serde(default)]
     pub bip152_hb_from: bool,
     /// The least fee rate of transactions that the peer wants announced.
-    #[serde(default)]
     pub minfeefilter: FeeRate,
     /// `v1` for plain frames, `v2` for encrypted ones.
     pub transport_protocol_type: String,

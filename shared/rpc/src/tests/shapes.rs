@@ -85,12 +85,9 @@ fn malformed_bits_and_targets_are_refused() {
 fn chain_tips_and_coins() {
     let statuses = ["invalid", "headers-only", "valid-headers", "valid-fork", "active"];
     for status in statuses {
-        let mut tip = json!({ "height": 3, "hash": HASH, "branchlen": 2, "connectedlen": 1, "status": status });
-        let read: ChainTip = golden(tip.clone());
+        let tip = json!({ "height": 3, "hash": HASH, "branchlen": 2, "connectedlen": 1, "status": status });
+        let read: ChainTip = golden(tip);
         assert_eq!(read.status == ChainTipStatus::Active, status == "active");
-        tip.as_object_mut().expect("an object").remove("connectedlen");
-        let of_older_node: ChainTip = serde_json::from_value(tip).expect("it is understood");
-        assert_eq!(of_older_node, ChainTip { connectedlen: 0, ..read });
     }
     let coin: TxOut = golden(json!({
         "bestblock": HASH, "confirmations": 2, "value": 50, "lock": LOCK, "address": address(), "coinbase": true,

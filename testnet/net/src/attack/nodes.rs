@@ -13,7 +13,7 @@ use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
 use tally_process::threads;
-use tally_rpc::chain::{BlockInfo, ChainTip, ChainTipStatus, HeaderInfo};
+use tally_rpc::chain::{BlockInfo, ChainTip, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, VERIFY_ALREADY_IN_CHAIN};
 use tally_testnet_core::attack::{PaymentStatus, PrivateBlock};
@@ -110,16 +110,10 @@ impl NamedNode {
 /// The number of blocks above the fork that were in the active chain once, on the branch that has the most of them.
 pub(super) fn longest_disconnected(tips: &[ChainTip], fork: Height) -> u32 {
     let above_fork = tips.iter().filter_map(|tip| {
-        let connected = match tip.status {
-            // The whole branch. Older nodes report no `connectedlen`.
-            ChainTipStatus::ValidFork => tip.branchlen,
-            // Somebody went on mining on the branch, so its last blocks were never connected.
-            _ => tip.connectedlen,
-        };
         // Of two honest blocks found at the same moment the attacker may have built on the one that lost. Then the
         // branch begins below the fork.
         let begins = tip.height.checked_sub_blocks(tip.branchlen).filter(|begins| *begins <= fork)?;
-        Some((begins.get() + connected).saturating_sub(fork.get()))
+        Some((begins.get() + tip.connectedlen).saturating_sub(fork.get()))
     });
     above_fork.max().unwrap_or(0)
 }

@@ -51,7 +51,6 @@ fn the_reorg_depth_counts_disconnected_blocks_only() {
     assert_eq!(depth(tip(12, 3, 3, ChainTipStatus::ValidFork)), 2, "the fork's block was disconnected too");
     assert_eq!(depth(tip(10, 1, 1, ChainTipStatus::ValidFork)), 0, "it ended before the fork");
     assert_eq!(depth(tip(13, 1, 1, ChainTipStatus::ValidFork)), 0, "it began after the fork");
-    assert_eq!(depth(tip(12, 2, 0, ChainTipStatus::ValidFork)), 2, "an older node");
     let two = [tip(12, 2, 1, ChainTipStatus::ValidHeaders), tip(13, 3, 3, ChainTipStatus::ValidFork)];
     assert_eq!(longest_disconnected(&two, Height::new(10)), 3, "the branch with the most");
 }
