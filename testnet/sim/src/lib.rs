@@ -46,6 +46,3 @@ pub mod world;
 
 /// Keys, payments and chains for experiments.
 pub use tally_node_core::testing;
-
-/// Random numbers that follow from a seed.
-pub use tally_node_core::input::Random;

@@ -5,7 +5,7 @@ use tally_labs::simulated::line::LineLab;
 use tally_labs::simulated::lookup::{LookupLab, expected_hops};
 use tally_labs::simulated::routers::{Kind, Routers, call};
 use tally_meet::output::NoWay;
-use tally_sim::Random;
+use tally_primitives::random::Random;
 
 use super::{figure, run_lab};
 

@@ -17,8 +17,9 @@ use tally_net::network::Programs;
 use tally_net::terminal::{Colours, print_json, print_line};
 use tally_primitives::hash::{SigHash, sha256d};
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_process::table::Table;
-use tally_sim::{Random, testing};
+use tally_sim::testing;
 use tally_testnet_core::words::whole;
 
 use super::measure::OutputArgs;

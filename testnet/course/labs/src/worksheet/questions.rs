@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 use tally_primitives::hash::MerkleRoot;
-use tally_sim::Random;
+use tally_primitives::random::Random;
 use tally_sim::play::{Action, Play, Story};
 use tally_testnet_core::attack::Phase;
 use tally_testnet_core::attack::formula::{probability, terms};
