@@ -14,7 +14,7 @@ use tally_primitives::units::{Amount, Height};
 ///
 /// To add a consensus rule:
 /// 1. Add an entry here, a variant to [`RuleError`], a `check_*` function, tests, and an entry in the book.
-///    `tests/catalogue.rs` says what is still missing.
+///    `.ci/run style` says what is still missing.
 /// 2. Call the function in `node/core/src/validator.rs`, and for the node in one of `check_header`, `check_block_with`,
 ///    `check_transaction_at`, `check_amounts` and `check_witness`. Two functions of the node call single rules too:
 ///    `Chain::check_proposal` those about headers, and `connect_block` IN-01 and BLK-06.

@@ -2,7 +2,7 @@
 //! 1. Add it here, with the [`Group`] of users who may call it.
 //! 2. Handle it in `node/daemon/src/rpc/methods`: a line in `call`, and a function in the file of its area.
 //! 3. Test it in `node/daemon/tests/daemon/methods.rs`.
-//! 4. Write `docs/src/rpc-methods.md` again from this table: `docs/tests/reference.rs` has the command.
+//! 4. Write `docs/src/rpc-methods.md` again from this table: `docs/style/reference.rs` has the command.
 
 /// How far `setclockahead` moves a node's date at most: ten years. The times of headers end in 2106.
 pub const MAX_CLOCK_AHEAD_SECONDS: u32 = 10 * 365 * 86_400;
