@@ -108,7 +108,9 @@ struct NodeClient {
 
 fn call(node: &NodeClient, method: &str, params: Vec<Value>) -> Result<Value> {
     node.client.call(method, params).map_err(|error| match error {
-        ClientError::Unreachable { .. } | ClientError::Timeout { .. } if node.data_dir.as_deref().is_some_and(is_starting) => {
+        ClientError::Unreachable { .. } | ClientError::Timeout { .. }
+            if node.data_dir.as_deref().is_some_and(is_starting) =>
+        {
             CommandError::new(exit_code::UNREACHABLE, &"the node is starting, and does not answer yet").with_hint(
                 "try again later: its log shows the progress. If you have not started it, it is stopping, or `node check` or `node reindex` is at work",
             )
