@@ -15,6 +15,7 @@ use serde_json::json;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::chain::{Chain, ChainError};
 use tally_node_core::mempool::MempoolError;
+use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_rpc::error::{
     DATABASE_ERROR, DESERIALIZATION_ERROR, IN_WARMUP, MISC_ERROR, OUT_OF_MEMORY, RpcError, VERIFY_ALREADY_IN_CHAIN,
@@ -29,7 +30,6 @@ use crate::machine::task::{ThreadEnded, blocking, until_set};
 use crate::mining::{MinerStatus, Stratum};
 use crate::network::Transport;
 use crate::store::Store;
-use crate::store::read::query::QueryError;
 
 pub use access::Guard;
 pub use methods::mining::Coinbases;
@@ -103,6 +103,19 @@ const DAMAGE: &str = "damage";
 /// Whether an answer failed because the store is damaged. Then the driver must repair it.
 pub(crate) fn reports_damage(error: &RpcError) -> bool {
     error.data.as_ref().is_some_and(|data| data.get(DAMAGE).is_some())
+}
+
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("more than {max} rows")]
+    TooMany { max: usize },
+    #[error("block {hash} is not in the active chain")]
+    NotActive { hash: BlockHash },
+    /// The query begins after a transaction that has left the mempool.
+    #[error("{txid} has left the mempool; request all parts again")]
+    NotWaiting { txid: Txid },
 }
 
 impl From<QueryError> for RpcError {

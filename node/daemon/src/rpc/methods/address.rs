@@ -21,10 +21,10 @@ use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
 
 use super::json_of;
-use crate::rpc::{Context, Result, store_error};
+use crate::rpc::{Context, QueryError, Result, store_error};
 use crate::store::Store;
 use crate::store::index::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
-use crate::store::read::query::{QueryError, View};
+use crate::store::read::query::View;
 
 const MAX_ADDRESSES: usize = 1000;
 
@@ -180,7 +180,8 @@ type Rows = BTreeMap<TransactionPlace, (HistoryRow, Vec<Address>)>;
 fn answer_history(at: &Moment<'_>, query: &Query, after: Option<HistoryPlace>) -> Result<AddressHistory, QueryError> {
     let mut from = Height::GENESIS;
     for block in query.since.iter().chain(after.as_ref().map(|place| &place.block)) {
-        from = from.max(at.view.active_height(block)?.next());
+        let height = at.view.active_height(block)?.ok_or(QueryError::NotActive { hash: *block })?;
+        from = from.max(height.next());
     }
     let (rows, end) = rows(&at.view, query, from, at.height)?;
     let mut transactions = confirmed_transactions(at, rows)?;

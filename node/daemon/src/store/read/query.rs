@@ -26,19 +26,6 @@ pub struct View<'a> {
     meta: std::sync::RwLockReadGuard<'a, Meta>,
 }
 
-#[derive(Debug, thiserror::Error)]
-pub enum QueryError {
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    #[error("more than {max} rows")]
-    TooMany { max: usize },
-    #[error("block {hash} is not in the active chain")]
-    NotActive { hash: BlockHash },
-    /// The query begins after a transaction that has left the mempool.
-    #[error("{txid} has left the mempool; request all parts again")]
-    NotWaiting { txid: Txid },
-}
-
 impl Store {
     /// `None` if its block is pruned.
     pub fn transaction_at(&self, place: TransactionPlace) -> Result<Option<Transaction>> {
@@ -165,8 +152,8 @@ impl View<'_> {
         outcome
     }
 
-    pub fn active_height(&self, hash: &BlockHash) -> Result<Height, QueryError> {
-        self.index.active_height(hash)?.ok_or(QueryError::NotActive { hash: *hash })
+    pub fn active_height(&self, hash: &BlockHash) -> Result<Option<Height>> {
+        self.index.active_height(hash)
     }
 
     /// The history of a lock in the blocks of `heights`, oldest first, and whether there is more. Returns `max` rows,
