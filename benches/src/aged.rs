@@ -8,8 +8,8 @@ use std::time::UNIX_EPOCH;
 
 use tally_net::files::Layout;
 use tally_net::network::{Settings, rules};
-use tally_node::store::flat::{FILE_SIZE_LIMIT, FlatFiles, Kind, Position};
 use tally_node_core::testing::{BlockBuilder, sealed};
+use tally_node_store::flat::{FILE_SIZE_LIMIT, FlatFiles, Kind, Position};
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;

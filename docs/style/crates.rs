@@ -37,6 +37,11 @@ const BANS: &[Ban] = &[
         forbidden: &["node/daemon", "wallet", "miner/app", "testnet/cli"],
         reason: "only `tally` imports a program",
     },
+    Ban {
+        importers: &["node/store"],
+        forbidden: &["node/daemon", "shared/quic", "shared/web"],
+        reason: "it knows only the disk",
+    },
     Ban { importers: &["miner/"], forbidden: &["shared/consensus"], reason: "the rules are the node's job" },
     Ban {
         importers: &["miner/kernels", "shared/lanes"],

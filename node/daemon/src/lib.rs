@@ -1,4 +1,4 @@
-//! The program `node`: it runs the node core with sockets, a disk, JSON-RPC and a command line.
+//! The program `node`: it runs the node core with sockets, [its store](tally_node_store), JSON-RPC and a command line.
 //!
 //! This crate is the inside of a program. Its API may change in any version.
 //!
@@ -11,7 +11,6 @@
 //! | room | what |
 //! |---|---|
 //! | [`machine`] | what the other rooms need of the machine: small files, the clock, tasks, open files, errors of commands |
-//! | [`store`] | the chain on disk: files of blocks, and the index that is derived from them |
 //! | [`network`] | encrypted connections to peers, and nodes on the LAN |
 //! | [`driver`] | the thread that owns the node's state machine, and the handle for all other threads |
 //! | [`mining`] | the node's own miner, and the Stratum server for others |
@@ -27,5 +26,6 @@ pub mod machine;
 pub mod mining;
 pub mod network;
 pub mod rpc;
-pub mod store;
 pub mod web;
+
+pub use tally_node_store as store;

@@ -109,7 +109,7 @@ fn the_first_build_tells_how_long_it_takes() {
     let (code, _, stderr) = machine.run(&script(), &[], &[]);
     assert_eq!(code, 7, "{stderr:?}");
     assert!(stderr[0].starts_with("building the programs ") && stderr[0].contains(" minutes"), "{stderr:?}");
-    assert_eq!(stderr[1..], ["5 % built after 1 min, about 17 min left"]);
+    assert_eq!(stderr[1..], ["3 % built after 1 min, about 25 min left"]);
 }
 
 #[test]

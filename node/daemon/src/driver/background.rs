@@ -21,6 +21,8 @@ use serde::{Deserialize, Serialize};
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::Node;
 use tally_node_core::node::limits::RELAY_FIRST_TRANSACTIONS;
+use tally_node_store::directory::{FEES_FILE, MEMPOOL_FILE};
+use tally_node_store::system::refusal::refusal_to_read;
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, Wtxid};
@@ -34,7 +36,6 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::{NodeHandle, Stopped, WorkStamp};
 use crate::machine::task::{blocking, boxed};
-use crate::machine::{FEES_FILE, MEMPOOL_FILE, refusal_to_read};
 use crate::store::flat::filters::Filters;
 use crate::store::{DELAY, Store};
 

@@ -10,12 +10,13 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tally_node_store::directory::ONION_KEY_FILE;
 use tally_process::server::ServerAddress;
 use tally_wire::onion::OnionAddress;
 use tokio::time::sleep;
 
 use crate::driver::NodeHandle;
-use crate::machine::{self, ONION_KEY_FILE};
+use crate::machine;
 use control::Control;
 
 /// The pause before another try, which doubles each time.

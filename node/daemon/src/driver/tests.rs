@@ -98,7 +98,7 @@ async fn a_damaged_store_stops_the_node_for_repair() {
     }
     let store = open(&directory);
     let (driver, handle) = start(&store);
-    store.break_coins_for_test();
+    store.damage_coin(&allocations(&testing::params())[0].0).unwrap();
     let outcome = handle.call(|core, now| {
         let chain = core.node.chain();
         let tip = chain.tip();

@@ -1,18 +1,12 @@
 //! What the other rooms need of the machine: small files, clocks, tasks, and the limits of open files. Also the error
 //! of a command.
-//!
-//! The system may **refuse** to do something: because too many files are open, the disk is full, or a directory belongs
-//! to another user. That does not mean that data are damaged. So a refusal never leads to a repair or a deletion. The
-//! caller reports it and stops, or does without the file and does not replace it. The next start finds everything as it
-//! was.
 
 pub mod clock;
-pub mod failpoint;
 pub mod task;
 
 use std::fmt::Display;
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read, Write};
+use std::fs;
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -21,54 +15,21 @@ use tally_node_core::node::discovery::address_book::{self, SavedBook};
 use tally_node_core::node::limits::MAX_MANUAL_PEERS;
 use tally_node_core::node::peers::bans::Ban;
 use tally_node_core::stratum::limits::MAX_CONNECTIONS as STRATUM_CONNECTIONS;
+use tally_node_store::directory::{ADDRESSES_FILE, FEES_FILE};
+use tally_node_store::system::open_files::MaxOpenFiles;
+use tally_node_store::system::refusal::is_refusal;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::printable::one_line;
 use tally_process::files::{self, MAX_SMALL_BYTES, NewFile, Readers};
-use tally_process::system::{FAULTS_OF_DATA, raise_open_files};
+use tally_process::system::raise_open_files;
 use tally_rpc::auth::{COOKIE_FILE, COOKIE_USER};
 
+pub use tally_node_store::directory::BANS_FILE;
+pub use tally_node_store::system::failpoint;
 pub use tally_rpc::node_file::{NODE_FILE, NodeFile};
-
-/// The file of the private key: 64 hexadecimal digits, and a checksum in the next line.
-pub const KEY_FILE: &str = "node.key";
-
-/// The key of the onion service.
-pub const ONION_KEY_FILE: &str = "onion.key";
-
-pub const MEMPOOL_FILE: &str = "mempool.dat";
-
-pub const FEES_FILE: &str = "fees.dat";
-
-pub const BANS_FILE: &str = "bans.json";
-
-pub const ADDRESSES_FILE: &str = "peers.dat";
 
 /// The most bytes of a file with a checksum. The longest is the list of bans, which has 1.4 MB when it is full.
 const MAX_CHECKED_BYTES: u64 = 16 << 20;
-
-/// Whether the system refuses, so that the data may be sound.
-pub(crate) fn is_refusal(error: &io::Error) -> bool {
-    use ErrorKind::{OutOfMemory, PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
-    let is_refusing_kind =
-        matches!(error.kind(), OutOfMemory | PermissionDenied | QuotaExceeded | ReadOnlyFilesystem | StorageFull);
-    is_refusing_kind || error.raw_os_error().map_or_else(|| is_refusal_text(&error.to_string()), is_refusing_number)
-}
-
-/// The same for the text of an error or a panic.
-pub(crate) fn is_refusal_text(text: &str) -> bool {
-    number_in(text).is_some_and(is_refusing_number)
-}
-
-/// The system's error in such a text. If there is none, the text becomes an error of its own.
-pub(crate) fn system_error(text: &str) -> io::Error {
-    number_in(text).map_or_else(|| io::Error::other(text), io::Error::from_raw_os_error)
-}
-
-/// The system's refusal to read a file, if it refuses. The content may be sound, so the file must not be replaced.
-pub(crate) fn refusal_to_read(path: &Path) -> Option<io::Error> {
-    let read = File::open(path).and_then(|mut file| file.read(&mut [0]));
-    read.err().filter(is_refusal)
-}
 
 /// Leaves a working directory that was deleted, because fjall does not open without one. A relative `data_dir` would
 /// change its meaning, so then the process stays, and the store names the problem.
@@ -87,21 +48,6 @@ pub fn random_bytes<const COUNT: usize>() -> Result<[u8; COUNT]> {
     getrandom::fill(&mut bytes)
         .map_err(|error| CommandError::failure(format!("the system has no random bytes: {error}")))?;
     Ok(bytes)
-}
-
-/// The words before the system's error number, where a library passes on an error as text: in the forms of `Debug` and
-/// `Display`.
-const NUMBER_MARKS: [&str; 2] = ["Os { code: ", "(os error "];
-
-fn number_in(text: &str) -> Option<i32> {
-    NUMBER_MARKS.iter().find_map(|mark| {
-        let (_, rest) = text.split_once(mark)?;
-        rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
-    })
-}
-
-fn is_refusing_number(number: i32) -> bool {
-    !FAULTS_OF_DATA.contains(&number)
 }
 
 /// Exit codes of all Tallystick programs.
@@ -403,15 +349,6 @@ pub const HTTP_CONNECTIONS: usize = 256;
 /// keep.
 pub const SPARE_INBOUND: usize = 128;
 
-/// Number of table files that an index keeps open. A closed one must be opened again for each read that is not in the
-/// cache.
-const TABLES: usize = 256;
-
-/// fjall does not work with fewer files.
-const MIN_TABLES: usize = 10;
-
-const FLAT_FILES: usize = 32;
-
 /// Number of stores. A node that began with a snapshot verifies it in a second store.
 const STORES: usize = 2;
 
@@ -438,7 +375,7 @@ impl Budget {
 /// The sum of all limits: both HTTP servers, miners, inbound peers, manually added peers, and the files of the stores.
 fn wanted_descriptors(max_inbound: usize) -> usize {
     let connections = 2 * HTTP_CONNECTIONS + STRATUM_CONNECTIONS + max_inbound + SPARE_INBOUND + MAX_MANUAL_PEERS;
-    connections + STORES * (TABLES + 2 * FLAT_FILES)
+    connections + STORES * MaxOpenFiles::WANTED.total()
 }
 
 /// Raises the process's limit to what a node with this many inbound peers needs. If the system allows less, [`share_descriptors`]
@@ -457,6 +394,7 @@ pub fn raise_file_limit(max_inbound: usize) {
     );
     // A second node in the same process has the same limit.
     let _ = SCARCE.set(Budget { wanted, available });
+    MaxOpenFiles::reduced(share_descriptors).enforce();
 }
 
 /// glibc reserves 64 MB of address space for each thread. Under a limit, a process that uses little memory may then abort,
@@ -483,14 +421,6 @@ pub fn warn_if_address_space_is_limited() {
 /// The connection slots that a server gets: `limit`, or fewer where the system allows few open files.
 pub fn share_descriptors(limit: usize) -> usize {
     SCARCE.get().map_or(limit, |budget| budget.share(limit))
-}
-
-pub fn max_table_files() -> usize {
-    share_descriptors(TABLES).max(MIN_TABLES)
-}
-
-pub fn max_flat_files() -> usize {
-    share_descriptors(FLAT_FILES)
 }
 
 #[cfg(test)]

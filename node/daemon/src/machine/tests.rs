@@ -1,9 +1,5 @@
-//! What the system refuses is not damage.
-
-use std::io::{self, ErrorKind};
 use std::os::unix::fs::{PermissionsExt, symlink};
 
-use rustix::io::Errno;
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::mempool::{Mempool, RelayPolicy};
 use tally_node_core::node::discovery::outbound::FindingConfig;
@@ -11,61 +7,17 @@ use tally_node_core::node::peers::bans::Ban;
 use tally_node_core::node::{Node, NodeConfig, Output};
 use tally_node_core::stratum::limits::MAX_CONNECTIONS as STRATUM_CONNECTIONS;
 use tally_node_core::testing;
+use tally_node_store::directory::{ADDRESSES_FILE, BANS_FILE, FEES_FILE};
+use tally_node_store::system::open_files::MaxOpenFiles;
 use tally_primitives::units::Timestamp;
 use tally_rpc::node_file::NodeFile;
 use tempfile::TempDir;
 
 use super::{
-    ADDRESSES_FILE, BANS_FILE, Budget, CommandError, FEES_FILE, FLAT_FILES, HTTP_CONNECTIONS, LastRun, MIN_TABLES,
-    Opened, PrivateFile, Replaceable, SPARE_INBOUND, STORES, TABLES, UNCOUNTED, clock, is_refusal, is_refusal_text,
-    open_checked, read_addresses, read_estimates, refusal_to_read, save_addresses, save_bans, seal, system_error,
+    Budget, CommandError, HTTP_CONNECTIONS, LastRun, Opened, PrivateFile, Replaceable, SPARE_INBOUND, STORES,
+    UNCOUNTED, clock, open_checked, read_addresses, read_estimates, save_addresses, save_bans, seal,
     wanted_descriptors,
 };
-
-fn of(errno: Errno) -> io::Error {
-    io::Error::from_raw_os_error(errno.raw_os_error())
-}
-
-#[test]
-fn what_the_system_refuses_is_no_damage() {
-    for errno in [Errno::MFILE, Errno::NFILE, Errno::NOSPC, Errno::DQUOT, Errno::ROFS, Errno::ACCESS, Errno::NOMEM] {
-        assert!(is_refusal(&of(errno)), "{errno}");
-        // As engines return it: wrapped, or only as text.
-        assert!(is_refusal(&io::Error::other(of(errno))), "{errno}");
-        assert!(is_refusal(&io::Error::other(format!("{:?}", of(errno)))), "{errno}");
-        assert!(is_refusal_text(&format!("called `Result::unwrap()` on an `Err` value: {:?}", of(errno))), "{errno}");
-    }
-    assert!(is_refusal(&ErrorKind::StorageFull.into()));
-}
-
-#[test]
-fn what_the_disk_has_lost_is_damage() {
-    for errno in [Errno::IO, Errno::NOENT, Errno::INVAL] {
-        assert!(!is_refusal(&of(errno)), "{errno}");
-    }
-    for kind in [ErrorKind::UnexpectedEof, ErrorKind::InvalidData, ErrorKind::Other] {
-        assert!(!is_refusal(&kind.into()), "{kind}");
-    }
-    assert!(!is_refusal_text("index out of bounds: the len is 24"));
-}
-
-#[test]
-fn a_refusal_is_told_in_the_systems_words() {
-    let full = of(Errno::NOSPC);
-    for text in [format!("FjallError: Storage(Io({full:?}))"), format!("I/O error: {full}")] {
-        assert_eq!(system_error(&text).to_string(), full.to_string());
-    }
-    assert_eq!(system_error("somebody else has it open").to_string(), "somebody else has it open");
-}
-
-#[test]
-fn a_missing_file_does_not_count_as_refused() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("mempool.dat");
-    assert!(refusal_to_read(&path).is_none());
-    std::fs::write(&path, "").unwrap();
-    assert!(refusal_to_read(&path).is_none());
-}
 
 #[test]
 fn a_long_value_leaves_cause_and_place() {
@@ -224,7 +176,7 @@ const INBOUND: usize = 117;
 fn all_shares_fit_the_limit_of_the_process() {
     for limit in [256, 300, 512, 1024, 2048, 4096] {
         let budget = Budget { wanted: wanted_descriptors(INBOUND), available: limit - UNCOUNTED };
-        let files = budget.share(TABLES).max(MIN_TABLES) + 2 * budget.share(FLAT_FILES);
+        let files = MaxOpenFiles::reduced(|wanted| budget.share(wanted)).total();
         let connections = 2 * budget.share(HTTP_CONNECTIONS) + budget.share(STRATUM_CONNECTIONS);
         let sum = UNCOUNTED + STORES * files + connections + budget.share(INBOUND + SPARE_INBOUND);
         assert!(sum <= limit, "{sum} of {limit}");

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use tally_node_core::node::limits::PROXY_HANDSHAKE_TIMEOUT_MS;
 use tally_node_core::node::peers::peer::PeerId;
+use tally_node_store::directory::KEY_FILE;
 use tally_primitives::sync::lock;
 use tally_process::system::limit_unsent;
 use tally_quic::PeerStreams;
@@ -30,7 +31,7 @@ use tokio::time::{sleep, timeout};
 use super::link::{Link, QueueState, Queued, Queues, Traffic, is_urgent};
 use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Remote, Transport};
 use crate::machine::task::boxed;
-use crate::machine::{self, CommandError, KEY_FILE, clock};
+use crate::machine::{self, CommandError, clock};
 
 /// What carries a connection.
 pub(super) enum Line {

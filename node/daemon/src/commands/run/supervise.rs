@@ -14,6 +14,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tally_node_store::directory::KEY_FILE;
 use tally_primitives::sync::lock;
 use tally_process::signals;
 use tally_process::system::{OtherUser, close_new_files, survive_file_limit};
@@ -37,7 +38,7 @@ use crate::commands::config::{Config, TlsConfig};
 use crate::commands::store::{occasion_after, open_store_to_run, refused};
 use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
-use crate::machine::{self, CommandError, KEY_FILE, PrivateFile, Result};
+use crate::machine::{self, CommandError, PrivateFile, Result};
 use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};

@@ -4,12 +4,12 @@ use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_node_core::testing::{allocations, branch_on, now, params, pay_on};
+use tally_node_store::directory::MEMPOOL_FILE;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
 use super::{MempoolReader, MempoolWriter, restore_now};
-use crate::machine::MEMPOOL_FILE;
 
 fn transactions() -> Vec<KeptTransaction> {
     let params = params();

@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use tally_node_core::node::peers::peer::PeerId;
+use tally_node_store::directory::KEY_FILE;
 use tally_wire::connection::PeerConnection;
 use tally_wire::identity::NodeKey;
 use tempfile::TempDir;
@@ -12,7 +13,6 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, timeout};
 
 use super::{LONG_BYTES, Unfinished, open_key, shake_hands};
-use crate::machine::KEY_FILE;
 
 const MEGABYTE: usize = 1 << 20;
 
