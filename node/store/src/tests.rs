@@ -6,6 +6,8 @@ use std::ops::ControlFlow;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
+use std::thread::{Scope, ScopedJoinHandle};
+use std::time::Duration;
 
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::ChainStore;
@@ -15,6 +17,7 @@ use tally_node_core::testing::{
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
+use tally_process::waiting;
 use tempfile::TempDir;
 
 use super::directory::lock::LockError;
@@ -127,6 +130,16 @@ pub fn flip(path: &Path, offset: u64) {
     let mut byte = [0];
     file.read_exact_at(&mut byte, offset).unwrap();
     file.write_all_at(&[byte[0] ^ 0x10], offset).unwrap();
+}
+
+/// Starts a call that should wait for something that the caller holds. Returns when it has had the time to fail instead.
+pub fn start_and_watch<'scope, T: Send + 'scope>(
+    scope: &'scope Scope<'scope, '_>,
+    call: impl FnOnce() -> T + Send + 'scope,
+) -> ScopedJoinHandle<'scope, T> {
+    let thread = scope.spawn(call);
+    waiting::until(Duration::from_millis(200), Duration::from_millis(5), || thread.is_finished().then_some(()));
+    thread
 }
 
 pub fn rebuilt(opened: Opened) -> Store {

@@ -4,6 +4,7 @@
 //!
 //! What an engine must guarantee, and what the tests check:
 //! - [`IndexStore::commit`] is atomic, and survives a power cut when it returns.
+//! - All calls may come from several threads at once. They may wait for each other, but none fails because of another.
 //! - It never panics: if the library below panics, the caller gets an [`IndexError`].
 //!
 //! | module | what |
@@ -103,6 +104,8 @@ impl Table {
 }
 
 /// Called for each key and value of a walk. `Break` ends the walk.
+///
+/// It must not call the engine: a check that waits for the end of the walk would block that call forever.
 pub type Visitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
 #[derive(Clone, Copy, Debug)]

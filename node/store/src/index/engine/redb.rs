@@ -4,6 +4,7 @@
 //! - Every commit is durable, with "quick repair": redb syncs twice and saves which pages are free. Otherwise opening
 //!   after a kill would read the whole file, which takes a second for a million coins.
 //! - Only `check_integrity` checks the checksums of pages; it is `verify` here. Every call runs under `catch_unwind`.
+//! - `check_integrity` fails while any transaction is open. So each transaction holds a lock from its start to its end.
 //! - redb's errors have no `source()`, and after an error of the system it refuses everything without a reason
 //!   ([`cause_of`], [`RedbIndex::call`]).
 
@@ -24,13 +25,15 @@ use super::{
 use crate::directory::names::redb::FILE;
 use crate::system::failpoint;
 
+type Records = ReadOnlyTable<&'static [u8], &'static [u8]>;
+
 const RECORDS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("records");
 
 /// Maximum number of writes in a commit, because all changed pages stay in memory until it is done.
 const BATCH_LIMIT: usize = 500_000;
 
 pub struct RedbIndex {
-    /// `None` only while it is dropped. A check takes the write lock, because it needs the database for itself.
+    /// `None` only while it is dropped. A check takes the write lock, and all other calls the read lock.
     database: Option<RwLock<Database>>,
     is_damaged: AtomicBool,
     is_on_trial: bool,
@@ -84,12 +87,12 @@ impl RedbIndex {
         self.database.as_ref().ok_or_else(|| IndexError::Stopped { reason: "it is closed".to_owned() })
     }
 
-    /// The state after the last commit. The lock is released before anything is read.
-    fn records(&self) -> Result<ReadOnlyTable<&'static [u8], &'static [u8]>> {
+    /// Reads the state after the last commit.
+    fn read<T>(&self, read: impl FnOnce(&Records) -> Result<T, redb::StorageError>) -> Result<T> {
         let database = self.database()?.read().unwrap_or_else(PoisonError::into_inner);
         self.call(|| {
-            let read = database.begin_read()?;
-            read.open_table(RECORDS).map_err(redb::Error::from)
+            let records = database.begin_read()?.open_table(RECORDS)?;
+            read(&records).map_err(redb::Error::from)
         })
     }
 }
@@ -139,10 +142,9 @@ impl IndexStore for RedbIndex {
     }
 
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>> {
-        let records = self.records()?;
-        self.call(|| {
+        self.read(|records| {
             let value = records.get(prefixed(table, key).as_slice())?;
-            Ok::<_, redb::StorageError>(value.map(|value| value.value().to_vec()))
+            Ok(value.map(|value| value.value().to_vec()))
         })
     }
 
@@ -150,8 +152,7 @@ impl IndexStore for RedbIndex {
         let Some((from, to)) = range.prefixed(table) else {
             return Ok(());
         };
-        let records = self.records()?;
-        self.call(|| {
+        self.read(|records| {
             let mut entries = records.range::<&[u8]>(from.as_slice()..to.as_slice())?;
             while let Some(entry) = if range.backwards { entries.next_back() } else { entries.next() } {
                 let (key, value) = entry?;
@@ -159,7 +160,7 @@ impl IndexStore for RedbIndex {
                     break;
                 }
             }
-            Ok::<_, redb::StorageError>(())
+            Ok(())
         })
     }
 

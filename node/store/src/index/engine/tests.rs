@@ -4,6 +4,7 @@ mod journal;
 
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::thread;
 
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -12,6 +13,7 @@ use super::fjall::{FjallIndex, Limits};
 use super::sled::{MAX_VALUE_SIZE, SledIndex};
 use super::{Engine, IndexBatch, IndexError, IndexStore, MemoryIndex, Range, Table, Writes};
 use crate::open::trial::open_on_trial;
+use crate::tests::start_and_watch;
 
 const CACHE: u64 = 4 * 1024 * 1024;
 
@@ -154,15 +156,40 @@ fn commits_do_not_disturb_a_walk() {
         let mut seen = Vec::new();
         let mut visit = |key: &[u8], value: &[u8]| {
             seen.push((key.to_vec(), value.to_vec()));
-            assert!(store.get(Table::Coins, key).unwrap().is_some());
-            // Change what has already been visited.
-            store.commit(&put(Table::Coins, key, &[2; 50])).unwrap();
+            thread::scope(|scope| {
+                scope.spawn(|| {
+                    assert!(store.get(Table::Coins, key).unwrap().is_some());
+                    // Change what has already been visited.
+                    store.commit(&put(Table::Coins, key, &[2; 50])).unwrap();
+                });
+            });
             ControlFlow::Continue(())
         };
         store.iter(Table::Coins, &[], &mut visit).unwrap();
         let expected: Vec<_> = (0..10).map(|key| (vec![key], vec![1])).collect();
         assert_eq!(seen, expected, "{name}");
         assert_eq!(store.get(Table::Coins, &[3]).unwrap(), Some(vec![2; 50]), "{name}");
+    }
+}
+
+#[test]
+fn a_check_passes_while_another_thread_reads() {
+    for engine in Engine::ALL {
+        let directory = TempDir::new().unwrap();
+        let store = engine.open(&directory.path().join("index")).unwrap();
+        store.commit(&put(Table::Coins, &[1], &[1])).unwrap();
+
+        thread::scope(|scope| {
+            let mut check = None;
+            let mut start_check = |_: &[u8], _: &[u8]| {
+                check = Some(start_and_watch(scope, || store.verify()));
+                ControlFlow::Continue(())
+            };
+            store.iter(Table::Coins, &[], &mut start_check).unwrap();
+
+            let outcome = check.unwrap().join().unwrap();
+            assert!(outcome.is_ok(), "{engine}: {outcome:?}");
+        });
     }
 }
 
