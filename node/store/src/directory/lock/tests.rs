@@ -1,6 +1,7 @@
 use tempfile::TempDir;
 
 use super::{LockError, holder, lock_directory};
+use crate::tests::start_and_watch;
 
 #[test]
 fn a_second_lock_names_the_first_holder() {
@@ -22,7 +23,7 @@ fn a_holder_that_lets_go_is_waited_for() {
     let directory = TempDir::new().unwrap();
     let first = lock_directory(directory.path()).unwrap();
     std::thread::scope(|scope| {
-        let second = scope.spawn(|| lock_directory(directory.path()));
+        let second = start_and_watch(scope, || lock_directory(directory.path()));
         drop(first);
         second.join().unwrap().unwrap();
     });

@@ -362,8 +362,8 @@ fn sled_waits_for_a_closing_database() {
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("index");
     let first = SledIndex::open(&path, CACHE).unwrap();
-    std::thread::scope(|scope| {
-        let second = scope.spawn(|| SledIndex::open(&path, CACHE).map(drop));
+    thread::scope(|scope| {
+        let second = start_and_watch(scope, || SledIndex::open(&path, CACHE).map(drop));
         drop(first);
         second.join().unwrap().unwrap();
     });
