@@ -21,20 +21,20 @@
 //! | [`flat`] | the append-only files of blocks and undo data |
 //! | [`damage`] | [`DamageLog`], where readers and writers note damage for the driver |
 //! | [`index`] | the tables of coins, headers and addresses, and the changes that wait for them |
+//! | [`repair`] | what a kill has left unfinished, checks, and lost records |
 //!
-//! These two are the plain path. They add methods to [`Store`], which combine its parts. They import no repair, but they
-//! read undo data as the core does, and [`ChainStore::undo`] in this file computes lost ones.
+//! These two are the plain path. They add methods to [`Store`], which combine its parts. Only one repair is on this
+//! path: [`ChainStore::undo`] computes undo data that the files have lost.
 //!
 //! | module | what |
 //! |---|---|
 //! | [`read`] | blocks and coins for the chain, and queries for RPC |
 //! | [`write`](mod@write) | appending a block, syncing the files, flushing the index, pruning |
 //!
-//! Storing and reading a block need none of these.
+//! Storing and reading a block need neither of these.
 //!
 //! | module | what |
 //! |---|---|
-//! | [`repair`] | what a kill has left unfinished, checks, and lost records |
 //! | [`open`] | whether to open a directory, to rebuild its index, or to stop |
 //! | [`snapshot`] | the UTXO set in one file |
 //!
@@ -69,10 +69,11 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use tally_node_core::chain::filters::FilterRecord;
 use tally_node_core::chain::signatures::Verification;
-use tally_node_core::chain::store::{BlockUndo, ChainStore, CoinStats, IndexRecord, StoreError};
+use tally_node_core::chain::store::{BlockUndo, ChainStore, ChangeSet, CoinStats, IndexRecord, StoreError};
 use tally_primitives::block::Block;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, FilterHash};
+use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
@@ -87,6 +88,7 @@ use self::index::engine::{Engine, IndexStore, Table};
 use self::index::records::{Meta, TagKey};
 use self::read::holdings::Subtotals;
 use self::read::recent::RecentBlocks;
+use self::repair::{CheckReport, DroppedRecords, ValidationError};
 use self::write::schedule::Schedule;
 
 pub use self::open::config::StoreConfig;
@@ -174,12 +176,6 @@ impl Store {
         self.parts.index.meta()
     }
 
-    /// The index's description, with the current ends of the flat files.
-    fn meta_now(&self) -> Meta {
-        let ends = self.parts.files.ends();
-        self.meta().with_ends(ends)
-    }
-
     /// Stores everything so far without delay, and waits for that. Returns false if the store has failed.
     pub fn settle(&self) -> bool {
         self.parts.schedule.settle()
@@ -237,6 +233,58 @@ impl Store {
     }
 }
 
+/// Checks and repairs. `progress` receives the number of records or blocks that are done, and of all.
+impl Store {
+    /// Reads every record of the index, and compares the UTXO set with its count, sum and hash.
+    pub fn check_index(&self) -> Result<CheckReport> {
+        repair::check_index(&self.parts.index)
+    }
+
+    /// Reads every block and its undo data, and returns the number of these records.
+    pub fn check_bodies(&self, progress: impl FnMut(u64, u64)) -> Result<u64> {
+        repair::check_bodies(&self.parts.index, &self.parts.files, progress)
+    }
+
+    /// Applies all consensus rules again, up to the tip or to another `last` block. After a kill, the index may not have
+    /// connected that block yet.
+    pub fn validate(
+        &self,
+        last: Option<BlockHash>,
+        params: &Params,
+        progress: impl FnMut(u64, u64),
+    ) -> Result<Height, ValidationError> {
+        let tip = self.view().tip();
+        let last = last.or(tip).unwrap_or(self.parts.config.genesis);
+
+        repair::validate(&self.parts.index, &|hash| self.block_once(hash), last, self.stats(), params, progress)
+    }
+
+    /// Removes the damaged records of the flat files from the index, so that the next start repairs them.
+    pub fn drop_damaged(&self, progress: impl FnMut(u64, u64)) -> Result<DroppedRecords> {
+        repair::drop_damaged(&self.parts.index, &self.parts.files, self.damage(), progress)
+    }
+
+    /// Notes the damaged records of the flat files in the [`DamageLog`], and leaves them in the index.
+    pub fn report_damaged(&self) -> Result<()> {
+        repair::report_damaged(&self.parts.index, &self.parts.files, self.damage())
+    }
+
+    /// Blocks of the active chain that the files are known to lack, lowest first.
+    pub fn missing_blocks(&self) -> Result<Vec<(Height, BlockHash)>> {
+        repair::missing_blocks(&self.parts.index, self.damage())
+    }
+
+    /// The change set that stores the lost undo data of a block again. `None` if they cannot be computed.
+    pub fn undo_made_again(&self, hash: &BlockHash) -> Result<Option<ChangeSet>> {
+        let undo = self.compute_undo(hash)?;
+        Ok(undo.map(|undo| ChangeSet { undo: vec![(*hash, Arc::new(undo))], ..ChangeSet::default() }))
+    }
+
+    fn compute_undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {
+        repair::compute_undo(&self.parts.index, &|hash| self.block(hash), hash)
+    }
+}
+
 /// Knows whether a store is closed, without keeping it open.
 pub struct StoreWatch(Weak<Parts>);
 
@@ -282,7 +330,7 @@ impl ChainStore for Store {
     /// undo data.
     fn undo(&self, hash: &BlockHash) -> Result<Option<BlockUndo>> {
         match self.read_undo(hash)? {
-            None if self.damage().is_lost(RecordId::undo(hash)) => repair::compute_undo(self, hash),
+            None if self.damage().is_lost(RecordId::undo(hash)) => self.compute_undo(hash),
             undo => Ok(undo),
         }
     }
@@ -320,7 +368,7 @@ impl ChainStore for Store {
             return Err(StoreError::Io { action: "check the coins".to_owned(), reason });
         }
 
-        repair::check_coins(self).map(drop)
+        repair::check_coins(&self.parts.index).map(drop)
     }
 }
 

@@ -25,7 +25,7 @@ use super::flat::Kind;
 use super::index::engine::{Engine, Table};
 use super::open::problem::{Gap, Problem};
 use super::{Decision, LockedDirectory, Occasion, OpenError, Opened, Store, StoreConfig};
-use crate::repair::{catch_up, check_bodies, check_index};
+use crate::open::catch_up::catch_up;
 
 /// A chain with its store on disk.
 pub struct DiskChain {
@@ -145,7 +145,7 @@ pub fn start_and_watch<'scope, T: Send + 'scope>(
 pub fn rebuilt(opened: Opened) -> Store {
     assert!(opened.rebuild.is_some());
     catch_up(&opened.store, &testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
-    check_index(&opened.store).unwrap();
+    opened.store.check_index().unwrap();
     opened.store
 }
 
@@ -158,10 +158,10 @@ fn a_chain_is_found_again() {
     assert_eq!(opened.recovered.records, 0);
     assert_eq!(opened.store.tip().unwrap(), Some(tip));
     assert_eq!(opened.store.coin_stats().unwrap(), stats);
-    let report = check_index(&opened.store).unwrap();
+    let report = opened.store.check_index().unwrap();
     assert_eq!(report.coins, stats.count);
     assert_eq!(report.headers, 1 + 10 + 3 + 20);
-    let bodies = check_bodies(&opened.store, |_, _| {}).unwrap();
+    let bodies = opened.store.check_bodies(|_, _| {}).unwrap();
     assert_eq!(bodies, 34 + opened.store.undo_records());
     let mut disk = DiskChain::on(opened.store);
     assert_eq!(disk.chain.tip().height, Height::new(30));
@@ -199,7 +199,7 @@ fn disk_and_memory_agree_after_a_reorganisation() {
         memory.offer(block).unwrap();
         assert_eq!(disk.store.tip().unwrap(), memory.store.tip().unwrap());
         assert_eq!(disk.store.coin_stats().unwrap(), memory.store.coin_stats().unwrap());
-        check_index(&disk.store).unwrap();
+        disk.store.check_index().unwrap();
     }
     for (outpoint, coin) in memory.store.coins() {
         assert_eq!(disk.store.coin(&outpoint).unwrap(), Some(coin));
@@ -249,7 +249,7 @@ fn new_blocks_are_added_to_the_index() {
     assert_eq!(opened.recovered.cut_bytes, 9);
     let disk = DiskChain::on(opened.store);
     assert_eq!(disk.chain.tip().hash, block.hash());
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 }
 
 #[test]
@@ -301,7 +301,7 @@ fn the_memory_engine_carries_a_chain_too() {
     assert_eq!(Engine::found_in(&directory.path().join("index")), None);
     let mut disk = DiskChain::on(store);
     disk.mine(4);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 }
 
 /// Blocks arrive in any order once their headers are known, and a kill leaves them that way, missing from the index:

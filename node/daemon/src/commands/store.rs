@@ -26,10 +26,11 @@ use crate::store::directory::permissions::act_as_owner;
 use crate::store::directory::{INDEX_DIRECTORY, is_node_file_name, temporary};
 use crate::store::flat::FlatError;
 use crate::store::index::records::OLD_VERSION;
+use crate::store::open::catch_up::{CatchUpError, CaughtUp, catch_up};
 use crate::store::open::identity::{belongs_to_node, inspect_genesis};
 use crate::store::open::problem::{Gap, Irreplaceable, Problem};
 use crate::store::open::shadow::Shadow;
-use crate::store::repair::{self, CatchUpError, CaughtUp, CheckReport, ValidationError};
+use crate::store::repair::{CheckReport, ValidationError};
 use crate::store::snapshot::{self, Head, SnapshotError};
 use crate::store::{
     Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
@@ -57,7 +58,7 @@ pub fn open_store_to_run(
         tracing::info!(height = tip.height.get(), blocks, unusable, "the index is rebuilt");
     }
 
-    if let missing @ [(lowest, _), ..] = repair::missing_blocks(&opened.store)?.as_slice() {
+    if let missing @ [(lowest, _), ..] = opened.store.missing_blocks()?.as_slice() {
         tracing::warn!(count = missing.len(), lowest = lowest.get(), "blocks are missing; asking peers for them");
     }
     Ok(opened.store)
@@ -102,7 +103,7 @@ pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasio
 }
 
 pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn Fn() -> bool) -> Result<CaughtUp> {
-    let outcome = repair::catch_up(store, &location.params, |done, total| {
+    let outcome = catch_up(store, &location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         if go_on() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
@@ -437,7 +438,7 @@ fn problem_before_opening(inspection: &Inspection<'_>) -> Result<Option<Checked>
 }
 
 fn check_files(store: &Store, report: CheckReport, bar: &Bar) -> Result<Checked> {
-    match repair::check_bodies(store, |done, total| bar.set("checking", done, total)) {
+    match store.check_bodies(|done, total| bar.set("checking", done, total)) {
         Ok(bodies) => succeeded(store, report, bodies, None),
         Err(error @ StoreError::Io { .. }) => Err(error.into()),
         Err(error) => Ok(failed(error.to_string())),
@@ -453,11 +454,7 @@ fn check_rules(
     bar: &Bar,
 ) -> Result<Checked> {
     let progress = |done: u64, total: u64| bar.set("checking the rules", done, total);
-    let verdict = match refused_block {
-        Some(last) => repair::validate_up_to(store, last, &location.params, progress),
-        None => repair::validate(store, &location.params, progress),
-    };
-    let error = match verdict {
+    let error = match store.validate(refused_block, &location.params, progress) {
         Ok(tip) => return Ok(Checked { valid_height: Some(tip), ..outcome }),
         Err(error) => error,
     };
@@ -492,7 +489,7 @@ struct SoundIndex {
 /// What is in the index, or what is wrong with it. First connects the blocks that are stored but not connected, as the
 /// next start would do.
 fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundIndex, Failure> {
-    let caught_up = repair::catch_up(store, &location.params, |done, total| {
+    let caught_up = catch_up(store, &location.params, |done, total| {
         bar.set("connecting blocks", done, total);
         ControlFlow::Continue(())
     });
@@ -505,13 +502,13 @@ fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundInd
         Ok(_) | Err(CatchUpError::Stopped) => None,
     };
 
-    let report = repair::check_index(store).map_err(|error| store.damage().explain(error))?;
+    let report = store.check_index().map_err(|error| store.damage().explain(error))?;
     Ok(SoundIndex { report, refused_block })
 }
 
 /// The index is sound. Damaged records of the block files are dropped: the node downloads these blocks again.
 fn repair_files(store: &Store, report: CheckReport, problem: Option<String>, bar: &Bar) -> Result<Checked> {
-    let read = repair::drop_damaged(store, |done, total| bar.set("checking", done, total));
+    let read = store.drop_damaged(|done, total| bar.set("checking", done, total));
     let dropped = read.map_err(CommandError::failure)?;
     let lost = dropped.errors.first().map(|first| {
         let count = dropped.errors.len();
@@ -532,7 +529,7 @@ fn succeeded(store: &Store, report: CheckReport, bodies: u64, problem: Option<St
         coins: report.coins,
         headers: report.headers,
         bodies,
-        missing: repair::missing_blocks(store).map_err(CommandError::failure)?.len(),
+        missing: store.missing_blocks().map_err(CommandError::failure)?.len(),
         ..Checked::default()
     })
 }

@@ -15,7 +15,6 @@ use super::storage::Storage;
 use crate::store::Store;
 use crate::store::damage::{Cause, Failure};
 use crate::store::flat::{Kind, RecordId};
-use crate::store::repair::{check_index, undo_made_again};
 
 /// Checks the whole index if a reader has found a contradiction in it.
 pub(super) fn check_suspect_index(store: &Store) -> Result<(), Failure> {
@@ -25,7 +24,7 @@ pub(super) fn check_suspect_index(store: &Store) -> Result<(), Failure> {
     if !store.settle() {
         return Ok(());
     }
-    if let Err(error) = check_index(store) {
+    if let Err(error) = store.check_index() {
         return match store.damage().explain(error) {
             // The index may be sound, and the next reader reports it again.
             Failure { cause: Cause::Refused, .. } => Ok(()),
@@ -57,7 +56,7 @@ fn restore_undo(storage: &Storage, hash: &BlockHash) -> Result<(), Failure> {
     store.settle();
 
     // The node can continue without the undo data until it disconnects the block: see `BlockedReorgWatch`.
-    let Some(changes) = undo_made_again(store, hash)? else { return Ok(()) };
+    let Some(changes) = store.undo_made_again(hash)? else { return Ok(()) };
 
     tracing::info!(%hash, "damaged undo data are repaired");
     storage.commit(changes)

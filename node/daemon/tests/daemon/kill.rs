@@ -5,7 +5,6 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_node::store::repair::{check_bodies, check_index};
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
 use tally_node_core::testing::params;
@@ -73,8 +72,8 @@ fn the_store_survives_a_kill_at_any_moment() {
 
         let opened = Store::open(&config).unwrap();
         assert_eq!(opened.rebuild, None, "round {round}");
-        check_index(&opened.store).unwrap();
-        check_bodies(&opened.store, |_, _| {}).unwrap();
+        opened.store.check_index().unwrap();
+        opened.store.check_bodies(|_, _| {}).unwrap();
         let mut chain = Chain::open(params(), Box::new(opened.store)).unwrap();
         // As a starting node does it: the last blocks may be stored but not connected.
         chain.activate().unwrap();

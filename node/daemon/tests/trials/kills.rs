@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tally_node::machine::failpoint::{NAMES, VARIABLE};
-use tally_node::store::repair::{check_bodies, check_index};
 use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
 use tally_node_core::testing::params;
@@ -349,8 +348,8 @@ impl Victim<'_> {
         if let Some(reason) = opened.rebuild {
             return Err(("wrong coins", format!("after a clean stop the index is bad: {reason}")));
         }
-        check_index(&opened.store).map_err(|error| ("wrong coins", error.to_string()))?;
-        check_bodies(&opened.store, |_, _| {}).map_err(|error| ("wrong coins", error.to_string()))?;
+        opened.store.check_index().map_err(|error| ("wrong coins", error.to_string()))?;
+        opened.store.check_bodies(|_, _| {}).map_err(|error| ("wrong coins", error.to_string()))?;
         let mut chain = Chain::open(params(), Box::new(opened.store)).map_err(|error| ("dead", error.to_string()))?;
         while chain.activation_pending() {
             chain.activate().map_err(|error| ("dead", error.to_string()))?;

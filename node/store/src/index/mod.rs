@@ -20,6 +20,7 @@ use tally_primitives::units::Height;
 use self::engine::{IndexBatch, IndexError, IndexStore, Range, Table, Visitor, Writes, end_of};
 use self::records::{Content, META_KEY, Meta, TAG_KEY_KEY, TagKey};
 use super::damage::{Cause, DamageLog, Failure, Result, hit};
+use super::flat::{BlockFiles, Place, RecordId};
 
 /// An open index, as of its last commit.
 pub(crate) struct Index {
@@ -48,6 +49,12 @@ impl Index {
         self.read_meta().clone()
     }
 
+    /// The description for a commit that refers to all records that the flat files have now.
+    pub fn meta_with_ends(&self, files: &BlockFiles) -> Meta {
+        let ends = files.ends();
+        self.meta().with_ends(ends)
+    }
+
     /// No commit begins while the guard exists.
     pub fn read_meta(&self) -> RwLockReadGuard<'_, Meta> {
         self.meta.read().unwrap_or_else(PoisonError::into_inner)
@@ -70,6 +77,11 @@ impl Index {
 
     pub fn header(&self, hash: &BlockHash) -> Result<Option<IndexRecord>> {
         self.read(Table::Headers, hash.as_bytes())
+    }
+
+    /// Where the flat files have a record.
+    pub fn place(&self, record: RecordId) -> Result<Option<Place>> {
+        self.read(Table::Places, &records::place_key(record))
     }
 
     /// The block at a height of the active chain.

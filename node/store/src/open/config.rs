@@ -24,7 +24,7 @@ pub struct StoreConfig {
     pub file_limit: u64,
     /// Maximum size of all blocks and undo data in bytes. Above it, the oldest files are deleted.
     pub prune_target: Option<u64>,
-    /// How `repair::catch_up` verifies signatures.
+    /// How `catch_up` verifies signatures.
     pub verification: Verification,
     /// Whether this store verifies the snapshot of another one.
     pub is_second: bool,

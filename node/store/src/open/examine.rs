@@ -18,7 +18,7 @@ use crate::directory::names::fjall::JOURNAL;
 use crate::directory::{INDEX_DIRECTORY, REBUILD_FILE, tree};
 use crate::index::engine::{Engine, IndexStore, Table};
 use crate::index::records::{self, INDEX_VERSION, META_KEY, Meta, OLD_VERSION, Rebuilding, TagKey, Version};
-use crate::repair::{check_coins, check_index};
+use crate::repair::check_coins;
 
 /// A UTXO set with at most this many coins is checked at every start, which takes about 10 ms.
 const CHECK_AT_START_COINS: u64 = 20_000;
@@ -153,7 +153,7 @@ fn find_problem(
     let needs_check = match occasion {
         // This index may stay.
         Occasion::Known(problem @ Problem::BlockedReorg(_)) => {
-            check_index(store)?;
+            store.check_index()?;
             return Ok(Some(problem.clone()));
         }
         Occasion::Known(problem) => {
@@ -167,11 +167,11 @@ fn find_problem(
         Occasion::Start => meta.stats.count <= CHECK_AT_START_COINS || store.parts.index.engine().is_suspect(),
     };
     if needs_check && meta.version == INDEX_VERSION {
-        check_index(store)?;
+        store.check_index()?;
     } else if store.parts.index.engine().is_suspect() {
         // The conversion reads all of an old index, but only after its trial.
         store.parts.index.engine().verify()?;
-        check_coins(store)?;
+        check_coins(&store.parts.index)?;
     }
     Ok(compare_with_files(store)?)
 }

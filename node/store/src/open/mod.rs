@@ -16,7 +16,9 @@
 //! | [`examine`](mod@examine) | what is wrong with the index |
 //! | `migrate` | converts an index of the older format |
 //! | [`shadow`] | a temporary copy of a directory that must not be written |
+//! | [`catch_up`] | connects the stored blocks after a kill or a rebuild, without a running node |
 
+pub mod catch_up;
 pub mod closed_store;
 pub mod config;
 mod coverage;
@@ -52,7 +54,7 @@ use super::directory::{INDEX_DIRECTORY, REBUILD_FILE, RULES_FILE, tree};
 use super::flat::search::ScanReport;
 use super::index::engine::{AfterTrial, Engine, IndexBatch, MemoryIndex, strays};
 use super::index::records::{INDEX_VERSION, Meta, OLD_VERSION, Rebuilding, TagKey};
-use super::repair::{recover, report_damaged};
+use super::repair::recover;
 use crate::system::failpoint;
 
 type Result<T, E = OpenError> = std::result::Result<T, E>;
@@ -60,7 +62,7 @@ type Result<T, E = OpenError> = std::result::Result<T, E>;
 pub struct Opened {
     pub store: Store,
     /// Why the index is new, if it replaces another. It has no coins until the stored blocks are connected
-    /// ([`catch_up`](super::repair::catch_up())).
+    /// ([`catch_up`](catch_up::catch_up)).
     pub rebuild: Option<Problem>,
     /// What the last process left unfinished in the block files.
     pub recovered: ScanReport,
@@ -175,10 +177,10 @@ impl<'a> LockedDirectory<'a> {
         // Before the recovery: its commit moves on to a new file, and must also save what the old one has lost.
         if let Some(problem) = loss {
             tracing::warn!("{problem}; the node downloads the lost blocks again");
-            report_damaged(&store)?;
+            store.report_damaged()?;
         }
 
-        let recovered = recover(&store)?;
+        let recovered = recover(&store.parts.index, &store.parts.files, store.damage())?;
         Ok(Opened { store, rebuild: None, recovered })
     }
 
@@ -236,7 +238,7 @@ impl<'a> LockedDirectory<'a> {
         store.parts.index.commit(IndexBatch::default(), store.meta())?;
         remove_if_there(&self.config.directory.join(REBUILD_FILE))?;
 
-        let recovered = recover(&store)?;
+        let recovered = recover(&store.parts.index, &store.parts.files, store.damage())?;
         Ok(Opened { store, rebuild: None, recovered })
     }
 }

@@ -8,7 +8,7 @@ use super::{Gap, OpenError, Problem};
 use crate::Store;
 use crate::index::engine::{Engine, IndexBatch, Table};
 use crate::index::records::{INDEX_VERSION, META_KEY, Meta, Rebuilding};
-use crate::repair::{CatchUpError, catch_up};
+use crate::open::catch_up::{CatchUpError, catch_up};
 use crate::tests::{DiskChain, busy_chain, config, gap_of, inspect, open, rebuilt};
 
 #[test]

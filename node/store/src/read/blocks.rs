@@ -14,8 +14,6 @@ use crate::Store;
 use crate::damage::{Result, damaged};
 use crate::directory::BLOCKS_DIRECTORY;
 use crate::flat::{FlatError, Kind, MAX_PAYLOAD_SIZE, Place, RecordId};
-use crate::index::engine::Table;
-use crate::index::records;
 
 impl Store {
     /// A block that will not be asked for again soon, and so does not replace a recent one in memory.
@@ -82,7 +80,7 @@ impl Store {
     pub(crate) fn place(&self, record: RecordId) -> Result<Option<Place>> {
         match self.parts.buffer.place(record) {
             Some(place) => Ok(Some(place)),
-            None => self.parts.index.read(Table::Places, &records::place_key(record)),
+            None => self.parts.index.place(record),
         }
     }
 

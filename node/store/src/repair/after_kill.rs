@@ -9,20 +9,18 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
 use super::lost_records::recall_lost;
-use crate::damage::{Result, hit};
+use crate::damage::{DamageLog, Result, hit};
 use crate::flat::search::ScanReport;
-use crate::flat::{Found, RecordId};
+use crate::flat::{BlockFiles, Found, RecordId};
 use crate::index::Index;
 use crate::index::engine::{IndexBatch, Table};
 use crate::index::records::{self, Meta, Rebuilding};
-use crate::{Parts, Store};
 
 /// Number of writes in one transaction while the block files are searched.
 const BATCH_WRITES: usize = 10_000;
 
 /// Adds new records of the flat files to the index, and removes a torn one at the end.
-pub fn recover(store: &Store) -> Result<ScanReport> {
-    let Parts { files, index, .. } = store.parts.as_ref();
+pub fn recover(index: &Index, files: &BlockFiles, damage: &DamageLog) -> Result<ScanReport> {
     hit("recover.before")?;
 
     let before = index.meta();
@@ -42,12 +40,12 @@ pub fn recover(store: &Store) -> Result<ScanReport> {
     report.damaged_bytes += undo.damaged_bytes;
     report.cut_bytes += undo.cut_bytes;
 
-    let after = Meta { rebuilding: Rebuilding::No, ..store.meta_now() };
+    let after = Meta { rebuilding: Rebuilding::No, ..index.meta_with_ends(files) };
     if !adoption.batch.is_empty() || *index.read_meta() != after {
         index.commit(adoption.batch, after)?;
     }
 
-    recall_lost(store)?;
+    recall_lost(index, files, damage)?;
     hit("recover.after")?;
     Ok(report)
 }

@@ -5,9 +5,8 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::Height;
 
-use crate::Store;
 use crate::damage::{Result, damaged};
-use crate::flat::{FlatError, Place, PlacedRecord, RecordId};
+use crate::flat::{BlockFiles, FlatError, Place, PlacedRecord, RecordId};
 use crate::index::Index;
 use crate::index::engine::Table;
 use crate::index::records::{self, HistoryRow, Meta, TransactionPlace};
@@ -24,18 +23,18 @@ const FREE_ATTEMPTS: usize = 2;
 const PROGRESS_STEP: u64 = 1000;
 
 /// Reads every record of the index, and compares the UTXO set with its count, sum and hash.
-pub fn check_index(store: &Store) -> Result<CheckReport> {
-    check_one_state(&store.parts.index, check_tables)
+pub fn check_index(index: &Index) -> Result<CheckReport> {
+    check_one_state(index, check_tables)
 }
 
 /// Reads every coin, and compares the set with its count, sum and hash. Returns the number of coins.
-pub fn check_coins(store: &Store) -> Result<u64> {
-    check_one_state(&store.parts.index, check_utxo_set)
+pub fn check_coins(index: &Index) -> Result<u64> {
+    check_one_state(index, check_utxo_set)
 }
 
 /// Reads every block and its undo data. `progress` receives the number of records that are done, and of all.
-pub fn check_bodies(store: &Store, mut progress: impl FnMut(u64, u64)) -> Result<u64> {
-    read_bodies(store, &mut progress, &mut |_, error| Err(error.into()))
+pub fn check_bodies(index: &Index, files: &BlockFiles, mut progress: impl FnMut(u64, u64)) -> Result<u64> {
+    read_bodies(index, files, &mut progress, &mut |_, error| Err(error.into()))
 }
 
 /// If the index changes during a check, a mistake may only be a mix of two states: then the check is repeated. The last
@@ -131,12 +130,13 @@ fn check_active_chain(index: &Index, meta: &Meta) -> Result<()> {
 /// Reads every record that the index lists, and returns their number. `failed` decides whether an unreadable one ends
 /// the check.
 pub(super) fn read_bodies(
-    store: &Store,
+    index: &Index,
+    files: &BlockFiles,
     progress: &mut dyn FnMut(u64, u64),
     failed: &mut dyn FnMut(RecordId, FlatError) -> Result<()>,
 ) -> Result<u64> {
     let mut listed = Vec::new();
-    store.parts.index.for_each(Table::Places, &[], |key, place: Place| {
+    index.for_each(Table::Places, &[], |key, place: Place| {
         let record = records::record_of(key).ok_or_else(|| damaged("the key of a place is invalid"))?;
         listed.push(PlacedRecord { record, place });
         Ok(())
@@ -147,7 +147,7 @@ pub(super) fn read_bodies(
 
     let total = listed.len() as u64;
     for (done, PlacedRecord { record, place }) in (1u64..).zip(listed) {
-        if let Err(error) = store.parts.files.read(record, &place) {
+        if let Err(error) = files.read(record, &place) {
             failed(record, error)?;
         }
         if done % PROGRESS_STEP == 0 || done == total {

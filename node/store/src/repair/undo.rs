@@ -4,26 +4,20 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
-use tally_node_core::chain::store::{BlockUndo, ChainStore, ChangeSet};
+use tally_node_core::chain::store::BlockUndo;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Height;
 
-use crate::Store;
+use super::ReadBlock;
 use crate::damage::Result;
+use crate::index::Index;
 use crate::index::engine::Table;
 use crate::index::records::TransactionPlace;
 
-/// The change set that stores the undo data of a block again.
-pub fn undo_made_again(store: &Store, hash: &BlockHash) -> Result<Option<ChangeSet>> {
-    let undo = compute_undo(store, hash)?;
-    Ok(undo.map(|undo| ChangeSet { undo: vec![(*hash, Arc::new(undo))], ..ChangeSet::default() }))
-}
-
 /// `None` if the block is not on the active chain, or one of the needed blocks is damaged too.
-pub fn compute_undo(store: &Store, hash: &BlockHash) -> Result<Option<BlockUndo>> {
-    let index = &store.parts.index;
+pub fn compute_undo(index: &Index, read_block: ReadBlock<'_>, hash: &BlockHash) -> Result<Option<BlockUndo>> {
     let Some(record) = index.header(hash)? else {
         return Ok(None);
     };
@@ -32,7 +26,7 @@ pub fn compute_undo(store: &Store, hash: &BlockHash) -> Result<Option<BlockUndo>
         return Ok(Some(BlockUndo::default()));
     }
 
-    let block = store.block(hash)?;
+    let block = read_block(hash)?;
     let is_active = index.active(record.height)? == Some(*hash);
     let Some(block) = block.filter(|_| is_active) else {
         return Ok(None);
@@ -43,7 +37,7 @@ pub fn compute_undo(store: &Store, hash: &BlockHash) -> Result<Option<BlockUndo>
     for transaction in block.transactions.iter().filter(|transaction| !transaction.is_coinbase()) {
         let mut spent = Vec::with_capacity(transaction.inputs.len());
         for input in &transaction.inputs {
-            let Some(coin) = coin_as_made(store, &input.outpoint, &mut sources)? else {
+            let Some(coin) = coin_as_made(index, read_block, &input.outpoint, &mut sources)? else {
                 return Ok(None);
             };
             spent.push(coin);
@@ -55,11 +49,11 @@ pub fn compute_undo(store: &Store, hash: &BlockHash) -> Result<Option<BlockUndo>
 
 /// A coin as the active chain made it, whether it is spent or not. `sources` keeps the blocks that were read for it.
 fn coin_as_made(
-    store: &Store,
+    index: &Index,
+    read_block: ReadBlock<'_>,
     outpoint: &OutPoint,
     sources: &mut BTreeMap<Height, Arc<Block>>,
 ) -> Result<Option<Coin>> {
-    let index = &store.parts.index;
     let Some(TransactionPlace { height, position }) = index.read(Table::Transactions, outpoint.txid.as_bytes())? else {
         return Ok(None);
     };
@@ -68,7 +62,7 @@ fn coin_as_made(
         Entry::Occupied(known) => known.into_mut(),
         Entry::Vacant(vacant) => {
             let hash = index.active(height)?;
-            let Some(block) = hash.map(|hash| store.block(&hash)).transpose()?.flatten() else {
+            let Some(block) = hash.map(|hash| read_block(&hash)).transpose()?.flatten() else {
                 return Ok(None);
             };
             vacant.insert(block)

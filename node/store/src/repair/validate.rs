@@ -7,8 +7,9 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Height, Timestamp};
 
-use crate::Store;
+use super::ReadBlock;
 use crate::damage::damaged;
+use crate::index::Index;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValidationError {
@@ -26,34 +27,31 @@ pub enum ValidationError {
     Store(#[from] StoreError),
 }
 
-/// Gives the active chain to a [`Validator`], and compares the two UTXO sets. Returns the height of the tip.
-pub fn validate(store: &Store, params: &Params, progress: impl FnMut(u64, u64)) -> Result<Height, ValidationError> {
-    let genesis = store.meta().genesis;
-    let tip = store.view().tip().unwrap_or(genesis);
-    validate_up_to(store, tip, params, progress)
-}
-
-/// The same for the branch that ends with `last`. After a kill, the index may not have connected it yet.
-pub fn validate_up_to(
-    store: &Store,
+/// Gives the branch that ends with `last` to a [`Validator`], and compares its UTXO set with the `stored` one. Returns
+/// the height of `last`.
+pub fn validate(
+    index: &Index,
+    read_block: ReadBlock<'_>,
     last: BlockHash,
+    stored: CoinStats,
     params: &Params,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<Height, ValidationError> {
-    if let Some(snapshot) = store.meta().snapshot {
+    let meta = index.meta();
+    if let Some(snapshot) = meta.snapshot {
         return Err(ValidationError::Snapshot(snapshot.height));
     }
-    if store.blocks_from() > Height::GENESIS {
-        return Err(ValidationError::Pruned(store.blocks_from()));
+    if meta.blocks_from > Height::GENESIS {
+        return Err(ValidationError::Pruned(meta.blocks_from));
     }
 
-    let branch = branch_to(store, last)?;
+    let branch = branch_to(index, last)?;
     let total = branch.len() as u64;
     let mut validator = Validator::new(params);
     let mut height = Height::GENESIS;
     for hash in branch {
         height = height.next();
-        let block = store.block_once(&hash)?.ok_or(ValidationError::Missing(height))?;
+        let block = read_block(&hash)?.ok_or(ValidationError::Missing(height))?;
 
         // HDR-06 is about the node's clock when the block arrived, and the store does not know that time.
         let verdict = validator.connect_block(&block, Timestamp::from_seconds(block.header.time));
@@ -65,16 +63,16 @@ pub fn validate_up_to(
     for (outpoint, coin) in validator.coins() {
         stats.insert(outpoint, coin);
     }
-    if stats == store.stats() { Ok(height) } else { Err(ValidationError::OtherCoins) }
+    if stats == stored { Ok(height) } else { Err(ValidationError::OtherCoins) }
 }
 
 /// The blocks above genesis up to `last`, lowest first.
-fn branch_to(store: &Store, last: BlockHash) -> Result<Vec<BlockHash>, StoreError> {
-    let genesis = store.meta().genesis;
+fn branch_to(index: &Index, last: BlockHash) -> Result<Vec<BlockHash>, StoreError> {
+    let genesis = index.read_meta().genesis;
     let mut branch = Vec::new();
     let mut hash = last;
     while hash != genesis {
-        let record = store.parts.index.header(&hash)?.ok_or_else(|| damaged(&format!("block {hash} has no header")))?;
+        let record = index.header(&hash)?.ok_or_else(|| damaged(&format!("block {hash} has no header")))?;
         branch.push(hash);
         hash = record.header.prev_block;
     }

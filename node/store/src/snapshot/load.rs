@@ -229,13 +229,18 @@ impl Loading {
             rebuilding: Rebuilding::No,
             blocks_from: height.next(),
             snapshot: Some(SnapshotBase { block, height, digest }),
-            ..self.store.meta_now()
+            ..self.meta()
         };
         Ok(self.store.parts.index.commit(std::mem::take(&mut self.batch), meta)?)
     }
 
     fn commit(&mut self) -> Result<()> {
-        Ok(self.store.parts.index.commit(std::mem::take(&mut self.batch), self.store.meta_now())?)
+        let meta = self.meta();
+        Ok(self.store.parts.index.commit(std::mem::take(&mut self.batch), meta)?)
+    }
+
+    fn meta(&self) -> Meta {
+        self.store.parts.index.meta_with_ends(&self.store.parts.files)
     }
 }
 

@@ -15,7 +15,6 @@ use super::chunks::{COINS, ChunkKind, ChunkReader, ChunkWriter, END, HEAD, HEADE
 use super::{Head, SnapshotError, coins_at, load, write};
 use crate::index::engine::{Engine, IndexBatch};
 use crate::open::problem::Gap;
-use crate::repair::{check_bodies, check_index};
 use crate::tests::{DiskChain, busy_chain, config, gap_of};
 use crate::{Store, StoreConfig};
 
@@ -81,8 +80,8 @@ fn a_loaded_snapshot_connects_further_blocks() {
         assert_eq!(bench.load(&file, &name).unwrap(), head);
         let opened = Store::open(&bench.config(&name)).unwrap();
         assert_eq!(opened.rebuild, None);
-        check_index(&opened.store).unwrap();
-        check_bodies(&opened.store, |_, _| {}).unwrap();
+        opened.store.check_index().unwrap();
+        opened.store.check_bodies(|_, _| {}).unwrap();
         assert_eq!(opened.store.coin_stats().unwrap(), figures);
         assert_eq!(opened.store.blocks_from(), head.height.next());
         assert_eq!(opened.store.meta().snapshot.map(|base| (base.block, base.digest)), Some((head.block, head.digest)));
@@ -95,7 +94,7 @@ fn a_loaded_snapshot_connects_further_blocks() {
         }
         assert_eq!(disk.chain.tip(), bench.full.chain.tip());
         assert_eq!(disk.chain.coin_stats(), bench.full.chain.coin_stats());
-        check_index(&disk.store).unwrap();
+        disk.store.check_index().unwrap();
     }
 }
 
@@ -347,7 +346,11 @@ fn coins_are_looked_at_while_the_index_changes() {
     let writing = store.clone();
     std::thread::spawn(move || {
         while done.send(()).is_ok() {
-            writing.parts.index.commit(IndexBatch::default(), writing.meta_now()).unwrap();
+            writing
+                .parts
+                .index
+                .commit(IndexBatch::default(), writing.parts.index.meta_with_ends(&writing.parts.files))
+                .unwrap();
         }
     });
     let (told, answer) = mpsc::channel();

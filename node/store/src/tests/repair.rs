@@ -10,7 +10,6 @@ use crate::flat::{Kind, RecordId};
 use crate::index::engine::{Engine, IndexBatch, Table};
 use crate::index::records;
 use crate::open::problem::Gap;
-use crate::repair::{check_bodies, check_index};
 use crate::{OpenError, Store, StoreConfig};
 
 #[test]
@@ -73,7 +72,7 @@ fn a_shortened_block_file_can_come_back() {
     std::fs::write(&path, whole).unwrap();
     let disk = DiskChain::open(directory.path());
     assert_eq!(disk.chain.tip().height, Height::new(9));
-    check_bodies(&disk.store, |_, _| {}).unwrap();
+    disk.store.check_bodies(|_, _| {}).unwrap();
 }
 
 /// The same path as for too many open files, or a disk that cannot be read.
@@ -102,7 +101,7 @@ fn the_coin_sets_hash_reveals_a_missing_coin() {
     let mut batch = IndexBatch::default();
     batch.remove(Table::Coins, records::outpoint_key(&outpoint));
     opened.store.parts.index.engine().commit(&batch).unwrap();
-    let error = check_index(&opened.store).unwrap_err();
+    let error = opened.store.check_index().unwrap_err();
     assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
     drop(opened);
     rebuilt(open(directory.path()));
@@ -131,7 +130,7 @@ fn a_damaged_block_only_costs_its_descendants() {
     assert!(opened.store.damage().lost().is_empty());
     assert_eq!(opened.store.block(&hash).unwrap(), None, "a damaged block counts as missing");
     assert!(!opened.store.damage().lost().is_empty());
-    assert!(check_bodies(&opened.store, |_, _| {}).is_err());
+    assert!(opened.store.check_bodies(|_, _| {}).is_err());
     drop(opened);
     let gap = gap_of(Store::open_for_reindex(&config(directory.path())));
     assert_eq!(gap, Gap::DamagedBlock { height: Height::new(6), hash, path });
@@ -149,7 +148,7 @@ fn a_damaged_block_only_costs_its_descendants() {
         disk.offer(&later);
     }
     assert_eq!(disk.chain.tip(), tip);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 }
 
 #[test]
@@ -176,6 +175,6 @@ fn a_damaged_side_block_is_stored_again() {
     disk.offer(&rivals[0]);
     assert_eq!(disk.chain.tip().hash, rivals[1].hash());
     assert!(disk.store.damage().lost().is_empty());
-    check_bodies(&disk.store, |_, _| {}).unwrap();
-    check_index(&disk.store).unwrap();
+    disk.store.check_bodies(|_, _| {}).unwrap();
+    disk.store.check_index().unwrap();
 }

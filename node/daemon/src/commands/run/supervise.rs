@@ -46,7 +46,6 @@ use crate::rpc::{Guard, refuse_during_repair};
 use crate::store::damage::{Cause, Failure};
 use crate::store::directory::permissions::{act_as_owner, check_password_file, protect};
 use crate::store::open::identity::refuse_foreign_files;
-use crate::store::repair::report_damaged;
 use crate::store::{LockedDirectory, Occasion, Store, StoreWatch};
 
 /// What stays the same from run to run.
@@ -258,7 +257,7 @@ async fn open(config: &Config, occasion: Occasion, bar: &Bar, stop: &watch::Rece
 
         // The takeover may wait for a damaged block that nothing else reads.
         if takeover == Takeover::Postponed {
-            report_damaged(&store)?;
+            store.report_damaged()?;
         }
         Ok(store)
     })

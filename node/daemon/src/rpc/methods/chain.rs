@@ -30,7 +30,6 @@ use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
 use crate::store::Store;
 use crate::store::index::records::SnapshotBase;
-use crate::store::repair::check_index;
 
 pub(super) async fn getblockhash(context: &Context, arguments: &Arguments) -> Result<Value> {
     let height: Height = arguments.required("height")?;
@@ -344,7 +343,7 @@ async fn verify(context: &Context, level: u8, blocks: u32) -> Result<()> {
     if level >= 4 {
         let check = |store: &Store| {
             store.settle();
-            check_index(store).map(drop)
+            store.check_index().map(drop)
         };
         context.read(check).await?.map_err(store_error)?;
     }

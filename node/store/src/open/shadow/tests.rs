@@ -8,7 +8,7 @@ use tally_node_core::testing;
 use tempfile::TempDir;
 
 use super::Shadow;
-use crate::repair::{catch_up, check_bodies, check_index};
+use crate::open::catch_up::catch_up;
 use crate::tests::{DiskChain, busy_chain, config, inspect};
 use crate::{Decision, Store};
 
@@ -44,8 +44,8 @@ fn a_copy_is_checked_and_the_original_stays() {
     let store = Store::open(&copy).unwrap().store;
     catch_up(&store, &testing::params(), |_, _| ControlFlow::Continue(())).unwrap();
     assert_eq!(store.tip().unwrap(), Some(block.hash()));
-    check_index(&store).unwrap();
-    check_bodies(&store, |_, _| {}).unwrap();
+    store.check_index().unwrap();
+    store.check_bodies(|_, _| {}).unwrap();
     let name = copy.directory.join("blocks").display().to_string();
     assert_eq!(shadow.translate(&name), directory.path().join("blocks").display().to_string());
     drop(store);

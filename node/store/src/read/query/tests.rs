@@ -7,7 +7,6 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tempfile::TempDir;
 
-use crate::repair::check_index;
 use crate::tests::DiskChain;
 
 /// The index and the blocks agree on what belongs to a lock.
@@ -83,7 +82,7 @@ fn assert_rows(disk: &DiskChain, lock: &LockHash) {
     assert_eq!(found, coins);
     assert_eq!(view.history(lock, Height::GENESIS..=disk.chain.tip().height, 1000).unwrap().0.len(), rows);
     drop(view);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 }
 
 #[test]

@@ -8,7 +8,6 @@ use tempfile::TempDir;
 use crate::Store;
 use crate::flat::{Kind, RECORD_HEADER_SIZE, RecordId};
 use crate::index::records;
-use crate::repair::{check_bodies, drop_damaged, undo_made_again};
 use crate::tests::{DiskChain, busy_chain, flip, open};
 
 /// Flips a bit at the end of a record.
@@ -25,12 +24,12 @@ fn dropped_records_are_missing_until_they_come_back() {
     let store = open(directory.path()).store;
     let hash = store.view().active(Height::new(5)).unwrap().unwrap();
     let block = store.block(&hash).unwrap().unwrap();
-    let good = check_bodies(&store, |_, _| {}).unwrap();
+    let good = store.check_bodies(|_, _| {}).unwrap();
     spoil(&store, directory.path(), Kind::Block, &hash);
     spoil(&store, directory.path(), Kind::Undo, &hash);
-    let dropped = drop_damaged(&store, |_, _| {}).unwrap();
+    let dropped = store.drop_damaged(|_, _| {}).unwrap();
     assert_eq!((dropped.sound, dropped.errors.len()), (good - 2, 2));
-    assert_eq!(check_bodies(&store, |_, _| {}).unwrap(), good - 2);
+    assert_eq!(store.check_bodies(|_, _| {}).unwrap(), good - 2);
     drop(store);
 
     // The coins are unchanged, and every start reports what the store lacks.
@@ -43,9 +42,9 @@ fn dropped_records_are_missing_until_they_come_back() {
     let mut disk = DiskChain::on(open(directory.path()).store);
     disk.chain.body_lost(&hash);
     disk.offer(&block);
-    let undo = undo_made_again(&disk.store, &hash).unwrap().unwrap();
+    let undo = disk.store.undo_made_again(&hash).unwrap().unwrap();
     disk.store.apply(&undo).unwrap();
-    assert_eq!(check_bodies(&disk.store, |_, _| {}).unwrap(), good);
+    assert_eq!(disk.store.check_bodies(|_, _| {}).unwrap(), good);
     drop(disk);
     assert_eq!(open(directory.path()).store.damage().take_lost(), []);
 }

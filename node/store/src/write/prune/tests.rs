@@ -11,7 +11,6 @@ use super::{FileId, KEPT_BLOCKS, Pruner};
 use crate::flat::{Kind, RecordId};
 use crate::open::closed_store::is_pruned;
 use crate::open::problem::Gap;
-use crate::repair::{check_bodies, check_index};
 use crate::tests::{DiskChain, config, gap_of};
 use crate::{Opened, SecondStore, Store, StoreConfig};
 
@@ -49,8 +48,8 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
         let has = |kind| disk.store.place(RecordId { kind, hash }).unwrap().is_some();
         assert_eq!(has(Kind::Block) && (height == 0 || has(Kind::Undo)), height >= from, "{height}");
     }
-    check_index(&disk.store).unwrap();
-    check_bodies(&disk.store, |_, _| {}).unwrap();
+    disk.store.check_index().unwrap();
+    disk.store.check_bodies(|_, _| {}).unwrap();
     assert!(disk.store.lacks_history());
 
     // A reorganisation of the guaranteed depth.
@@ -60,7 +59,7 @@ fn pruning_keeps_blocks_for_a_reorganisation() {
         disk.offer(&block);
     }
     assert_eq!(disk.chain.tip().height.get(), BLOCKS + 1);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 }
 
 /// In a fast sync, one flush has more blocks than pruning keeps.
@@ -117,7 +116,7 @@ fn a_pruned_directory_opens_again() {
     disk.mine(40);
     Pruner::new(&disk.store).prune().unwrap();
     assert!(disk.store.blocks_from() > from);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
     drop(disk);
     // Without a target, nothing more is deleted, and deleted blocks stay deleted.
     assert!(Store::open(&config(directory.path())).unwrap().store.is_pruned());
@@ -136,7 +135,7 @@ fn files_left_by_a_crash_are_deleted_later() {
     let known = pruner.highest_in(FileId { kind: Kind::Block, number: lowest }).unwrap();
     pruner.prune().unwrap();
     assert!(known.is_some() && next.exists());
-    check_bodies(&disk.store, |_, _| {}).unwrap();
+    disk.store.check_bodies(|_, _| {}).unwrap();
 }
 
 #[test]
@@ -168,7 +167,7 @@ fn only_the_operator_gives_up_a_pruned_store() {
     assert_eq!(disk.chain.tip().height, Height::GENESIS);
     assert_eq!(disk.store.blocks_from(), Height::GENESIS);
     disk.mine(3);
-    check_index(&disk.store).unwrap();
+    disk.store.check_index().unwrap();
 
     std::fs::remove_file(kept.join("rebuild-index")).unwrap();
     assert_eq!(open(&kept).store.meta().tip, Some(tip));

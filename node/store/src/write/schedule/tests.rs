@@ -12,7 +12,6 @@ use tally_primitives::transaction::OutPoint;
 use tempfile::TempDir;
 
 use super::{FLUSH_INTERVAL, FlushStep, Next, Progress, SyncStep, Uncounted};
-use crate::repair::check_index;
 use crate::write::threads::{StoreWriter, backlog};
 use crate::{Store, StoreConfig};
 
@@ -193,7 +192,7 @@ fn several_blocks_are_flushed_together() {
     assert!(written.store.settle());
     assert_eq!(written.indexed_tip(), Some(second));
     assert!(written.store.coin(&coinbase).unwrap().is_some(), "and what is flushed");
-    assert_eq!(check_index(&written.store).unwrap().coins, written.chain.coin_stats().count);
+    assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
 }
 
 #[test]
@@ -215,7 +214,7 @@ fn the_smallest_cache_stores_every_block() {
     let last = (0..20).map(|_| written.mine()).last();
     assert!(written.store.settle());
     assert_eq!(written.indexed_tip(), last);
-    assert_eq!(check_index(&written.store).unwrap().coins, written.chain.coin_stats().count);
+    assert_eq!(written.store.check_index().unwrap().coins, written.chain.coin_stats().count);
 }
 
 #[test]
