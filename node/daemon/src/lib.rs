@@ -27,5 +27,3 @@ pub mod mining;
 pub mod network;
 pub mod rpc;
 pub mod web;
-
-pub use tally_node_store as store;

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
+use tally_node_store::directory::permissions::act_as_owner;
+use tally_node_store::open::identity::belongs_to_node;
 use tally_primitives::text;
 use tally_process::secret_output::SecretOutput;
 use tally_process::secrets::TypedSecret;
@@ -20,8 +22,6 @@ use super::config::settings::LocationArgs;
 use super::{print, print_text};
 use crate::machine::{CommandError, Result, clock, random_bytes};
 use crate::rpc::access::accounts::Account;
-use crate::store::directory::permissions::act_as_owner;
-use crate::store::open::identity::belongs_to_node;
 
 const USER_EXAMPLES: &str = "\
 Examples:

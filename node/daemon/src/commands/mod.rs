@@ -18,12 +18,12 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, CommandFactory, Parser, Subcommand};
 use tally_node_core::chain::ids;
 use tally_node_core::node::limits::PROTOCOL_VERSION;
+use tally_node_store::index::records::INDEX_VERSION;
+use tally_node_store::snapshot::SNAPSHOT_VERSION;
 use tally_primitives::printable;
 use tally_process::{arguments, lines, wrap};
 
 use crate::machine::{CommandError, Result, random_bytes};
-use crate::store::index::records::INDEX_VERSION;
-use crate::store::snapshot::SNAPSHOT_VERSION;
 use access::{TokenArgs, UserArgs};
 use config::settings::RunArgs;
 use inspect::InspectCommand;

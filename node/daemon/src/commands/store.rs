@@ -11,6 +11,21 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::{ChainStore, StoreError};
+use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::directory::lock::{LockError, is_read_only};
+use tally_node_store::directory::permissions::act_as_owner;
+use tally_node_store::directory::{INDEX_DIRECTORY, is_node_file_name, temporary};
+use tally_node_store::flat::FlatError;
+use tally_node_store::index::records::OLD_VERSION;
+use tally_node_store::open::catch_up::{CatchUpError, CaughtUp, catch_up};
+use tally_node_store::open::identity::{belongs_to_node, inspect_genesis};
+use tally_node_store::open::problem::{Gap, Irreplaceable, Problem};
+use tally_node_store::open::shadow::Shadow;
+use tally_node_store::repair::{CheckReport, ValidationError};
+use tally_node_store::snapshot::{self, Head, SnapshotError};
+use tally_node_store::{
+    Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
+};
 use tally_primitives::hash::{BlockHash, SetDigest};
 use tally_primitives::units::{Amount, Height};
 use tally_process::system::close_new_files;
@@ -20,21 +35,6 @@ use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
 use super::{Bar, print_json, print_text, start_for_command};
 use crate::machine::{self, CommandError, Result, clock};
-use crate::store::damage::{Cause, Failure};
-use crate::store::directory::lock::{LockError, is_read_only};
-use crate::store::directory::permissions::act_as_owner;
-use crate::store::directory::{INDEX_DIRECTORY, is_node_file_name, temporary};
-use crate::store::flat::FlatError;
-use crate::store::index::records::OLD_VERSION;
-use crate::store::open::catch_up::{CatchUpError, CaughtUp, catch_up};
-use crate::store::open::identity::{belongs_to_node, inspect_genesis};
-use crate::store::open::problem::{Gap, Irreplaceable, Problem};
-use crate::store::open::shadow::Shadow;
-use crate::store::repair::{CheckReport, ValidationError};
-use crate::store::snapshot::{self, Head, SnapshotError};
-use crate::store::{
-    Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
-};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
 /// index was lost or damaged. In between it asks `go_on` whether to continue.

@@ -22,7 +22,9 @@ use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::Node;
 use tally_node_core::node::limits::RELAY_FIRST_TRANSACTIONS;
 use tally_node_store::directory::{FEES_FILE, MEMPOOL_FILE};
+use tally_node_store::flat::filters::Filters;
 use tally_node_store::system::refusal::refusal_to_read;
+use tally_node_store::{DELAY, Store};
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::{BlockHash, Wtxid};
@@ -36,8 +38,6 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::{NodeHandle, Stopped, WorkStamp};
 use crate::machine::task::{blocking, boxed};
-use crate::store::flat::filters::Filters;
-use crate::store::{DELAY, Store};
 
 const INTERVAL: Duration = Duration::from_secs(5 * 60);
 

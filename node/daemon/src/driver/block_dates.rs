@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use tally_node_core::chain::Chain;
+use tally_node_store::directory::SECOND_DIRECTORY;
 use tally_primitives::clocks::{BlockTime, Step};
 use tally_primitives::units::Height;
 use tally_process::files::{self, NewFile, Readers};
 
 use crate::machine::clock;
-use crate::store::directory::SECOND_DIRECTORY;
 
 const FILE: &str = "block-dates.json";
 const MAX_FILE_BYTES: u64 = 64 << 10;

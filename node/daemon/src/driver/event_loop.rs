@@ -6,6 +6,7 @@ use tally_node_core::chain::store::ChangeSet;
 use tally_node_core::event::Event;
 use tally_node_core::node::Output;
 use tally_node_core::node::peers::peer::PeerId;
+use tally_node_store::damage::Failure;
 use tally_primitives::units::Timestamp;
 use tokio::sync::oneshot;
 
@@ -18,7 +19,6 @@ use super::state::Core;
 use super::storage::Storage;
 use super::warnings::Warnings;
 use crate::machine::clock;
-use crate::store::damage::Failure;
 
 /// The loop reads the wall clock at least this often, because somebody may set it.
 const MAX_PAUSE: Duration = Duration::from_secs(1);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use tally_node_store::damage::Failure;
 use tally_primitives::units::Timestamp;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -11,7 +12,6 @@ use tokio::time::sleep;
 use super::state::Core;
 use super::storage::Reply;
 use crate::network::PeerEvent;
-use crate::store::damage::Failure;
 
 const CALLS_WAITING: usize = 1024;
 

@@ -59,6 +59,7 @@ use std::path::PathBuf;
 use std::thread::JoinHandle;
 
 use tally_node_core::node::Node;
+use tally_node_store::Store;
 use tally_process::threads;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
@@ -70,7 +71,6 @@ pub use repair::{DriverError, VolatileState};
 pub use state::Core;
 
 use crate::network::{INBOX_EVENTS, Transport, TransportConfig};
-use crate::store::Store;
 use block_dates::BlockDates;
 use event_loop::EventLoop;
 use inputs::Inputs;

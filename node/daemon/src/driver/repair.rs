@@ -6,15 +6,15 @@
 use tally_node_core::chain::{BlockedReorg, Chain, Position};
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::Node;
+use tally_node_store::Store;
+use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::flat::{Kind, RecordId};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
 use tally_process::tally::commands_in;
 use tally_wire::peer_address::Target;
 
 use super::storage::Storage;
-use crate::store::Store;
-use crate::store::damage::{Cause, Failure};
-use crate::store::flat::{Kind, RecordId};
 
 /// Checks the whole index if a reader has found a contradiction in it.
 pub(super) fn check_suspect_index(store: &Store) -> Result<(), Failure> {

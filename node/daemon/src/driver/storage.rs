@@ -5,6 +5,9 @@ use std::path::PathBuf;
 
 use tally_node_core::chain::store::{ChangeSet, StoreError};
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
+use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::index::engine::NICENESS;
+use tally_node_store::{DELAY, Store, StoreWriter};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_process::files::{self, Readers};
@@ -12,9 +15,6 @@ use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 use tokio::sync::oneshot;
 
 use crate::machine::save_addresses;
-use crate::store::damage::{Cause, Failure};
-use crate::store::index::engine::NICENESS;
-use crate::store::{DELAY, Store, StoreWriter};
 
 /// Entries of `refused.json`. A whole branch needs only one.
 const REFUSED_BLOCKS_KEPT: usize = 16;

@@ -10,6 +10,8 @@ use tally_node_core::node::{Node, NodeConfig};
 use tally_node_core::testing::{
     self, BlockBuilder, allocations, lock_of, mine_template, outputs_of, pay_on, rich_key, split,
 };
+use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::{Store, StoreConfig};
 use tally_primitives::units::{Height, Timestamp};
 use tempfile::TempDir;
 use tokio::runtime::Handle;
@@ -19,8 +21,6 @@ use super::background::restore;
 use super::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::clock;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
-use crate::store::damage::{Cause, Failure};
-use crate::store::{Store, StoreConfig};
 
 fn open(directory: &TempDir) -> Store {
     let config = StoreConfig::new(directory.path(), testing::params().genesis_hash());

@@ -15,7 +15,8 @@ use tally_node_core::node::discovery::address_book::{self, SavedBook};
 use tally_node_core::node::limits::MAX_MANUAL_PEERS;
 use tally_node_core::node::peers::bans::Ban;
 use tally_node_core::stratum::limits::MAX_CONNECTIONS as STRATUM_CONNECTIONS;
-use tally_node_store::directory::{ADDRESSES_FILE, FEES_FILE};
+use tally_node_store::directory::{ADDRESSES_FILE, BANS_FILE, FEES_FILE};
+use tally_node_store::system::failpoint;
 use tally_node_store::system::open_files::MaxOpenFiles;
 use tally_node_store::system::refusal::is_refusal;
 use tally_primitives::hash::BlockHash;
@@ -24,8 +25,6 @@ use tally_process::files::{self, MAX_SMALL_BYTES, NewFile, Readers};
 use tally_process::system::raise_open_files;
 use tally_rpc::auth::{COOKIE_FILE, COOKIE_USER};
 
-pub use tally_node_store::directory::BANS_FILE;
-pub use tally_node_store::system::failpoint;
 pub use tally_rpc::node_file::{NODE_FILE, NodeFile};
 
 /// The most bytes of a file with a checksum. The longest is the list of bans, which has 1.4 MB when it is full.

@@ -15,6 +15,7 @@ use serde_json::json;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::chain::{Chain, ChainError};
 use tally_node_core::mempool::MempoolError;
+use tally_node_store::Store;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_rpc::error::{
@@ -29,7 +30,6 @@ use crate::driver::{NodeHandle, Stopped};
 use crate::machine::task::{ThreadEnded, blocking, until_set};
 use crate::mining::{MinerStatus, Stratum};
 use crate::network::Transport;
-use crate::store::Store;
 
 pub use access::Guard;
 pub use methods::mining::Coinbases;

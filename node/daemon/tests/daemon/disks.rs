@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use serde_json::Value;
-use tally_node::machine::failpoint;
-use tally_node::store::index::engine::Engine;
 use tally_node_core::testing::params;
+use tally_node_store::index::engine::Engine;
+use tally_node_store::system::failpoint;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, program, stderr};
 use tally_testing::skip;

@@ -5,9 +5,9 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
 use tally_node_core::testing::params;
+use tally_node_store::{Store, StoreConfig};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_testing::node::{Place, program, somebody, wait_for, wait_for_tip};

@@ -6,10 +6,10 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
-use tally_node::store::index::engine::{Engine, IndexBatch, Table};
-use tally_node::store::index::records::{self, HistoryRow, LockTag, META_KEY, Meta, TAG_KEY_KEY, TagKey};
 use tally_node_core::testing::{allocations, lock_of, params, pay_on, rich_key};
+use tally_node_store::index::engine::{Engine, IndexBatch, Table};
+use tally_node_store::index::records::{self, HistoryRow, LockTag, META_KEY, Meta, TAG_KEY_KEY, TagKey};
+use tally_node_store::system::failpoint;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
+use tally_node_store::system::failpoint;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_rpc::client::ClientError;

@@ -1,8 +1,8 @@
 //! Nodes that delete old blocks: what they report, what they can serve, and how they recover.
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
+use tally_node_store::system::failpoint;
 use tally_primitives::hash::BlockHash;
 use tally_testing::node::{Place, TestNode, another, stderr, wait_for, wait_for_tip};
 use tally_testing::skip;

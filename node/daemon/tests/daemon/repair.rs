@@ -6,9 +6,9 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
 use tally_node_core::testing::{allocations, pay_on};
+use tally_node_store::system::failpoint;
 use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;

@@ -4,8 +4,8 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use serde_json::json;
-use tally_node::machine::failpoint;
 use tally_node_core::testing::{allocations, outputs_of, params, pay_on, split};
+use tally_node_store::system::failpoint;
 use tally_primitives::transaction::Transaction;
 use tally_testing::node::{Place, TestNode, another, program, stderr, wait_for, wait_for_tip};
 use tally_testing::skip;

@@ -4,11 +4,11 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
-use tally_node::store::index::engine::Engine;
-use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinFigures};
 use tally_node_core::testing::params;
+use tally_node_store::index::engine::Engine;
+use tally_node_store::system::failpoint;
+use tally_node_store::{Store, StoreConfig};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};

@@ -4,8 +4,8 @@ use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use tally_node::machine::failpoint;
 use tally_node_core::testing::params;
+use tally_node_store::system::failpoint;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_testing::node::{Place, TestNode, in_shell, stderr, wait_for};

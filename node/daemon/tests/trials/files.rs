@@ -11,12 +11,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
-use tally_node::store::index::engine::Engine;
-use tally_node::store::index::engine::fjall::{FjallIndex, Limits};
-use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::testing::{BlockBuilder, allocations, now, outputs_of, params, pay_on, split};
 use tally_node_core::validator::Validator;
+use tally_node_store::index::engine::Engine;
+use tally_node_store::index::engine::fjall::{FjallIndex, Limits};
+use tally_node_store::{Store, StoreConfig};
 use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::units::Height;

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use tally_node::store::index::engine::Engine;
+use tally_node_store::index::engine::Engine;
 
 const HARMLESS: [&str; 5] = ["notes.txt", "photos/a.jpg", "db.part", "blocks-1.dat", "undo-00099.dat/a"];
 

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
-use tally_node::machine::failpoint::{NAMES, VARIABLE};
-use tally_node::store::{Store, StoreConfig};
 use tally_node_core::chain::Chain;
 use tally_node_core::testing::params;
 use tally_node_core::testing::{TestChain, add_block, now};
+use tally_node_store::system::failpoint::{NAMES, VARIABLE};
+use tally_node_store::{Store, StoreConfig};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_testing::node::{Place, TestNode, wait_for, wait_for_tip};

@@ -37,7 +37,7 @@ use std::time::Instant;
 
 use clap::Parser;
 use serde::Serialize;
-use tally_node::machine::failpoint;
+use tally_node_store::system::failpoint;
 use tally_testing::harness::HarnessOptions;
 use tally_testing::skip;
 

@@ -22,6 +22,8 @@ use tally_node_core::node::limits::{
     BLOCK_ONLY_PEERS, DEFAULT_TRICKLE_MEAN_MS, MAX_INBOUND_PEERS, MAX_INBOUND_PER_GROUP, OUTBOUND_PEERS,
     PRIVATE_TRICKLE_INBOUND_MEAN_MS, PRIVATE_TRICKLE_MEAN_MS,
 };
+use tally_node_store::StoreConfig;
+use tally_node_store::open::identity::genesis_in;
 use tally_primitives::address::Address;
 use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
@@ -46,8 +48,6 @@ use crate::network::AcceptPlaintext;
 use crate::network::proxy::Proxy;
 use crate::network::quic::UseQuic;
 use crate::rpc::access::accounts::{Account, AccountError};
-use crate::store::StoreConfig;
-use crate::store::open::identity::genesis_in;
 use file::ConfigFile;
 use settings::{LocationArgs, RunArgs, Settings, StoreArgs};
 

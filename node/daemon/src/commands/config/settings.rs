@@ -16,6 +16,7 @@ use serde::Deserialize;
 use serde::de::value::Error as ValueError;
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use tally_node_core::node::discovery::buckets::AddressGroups;
+use tally_node_store::index::engine::Engine;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::human::HashRate;
 use tally_primitives::miner_name::MinerName;
@@ -28,7 +29,6 @@ use tally_wire::peer_address::PeerAddress;
 
 use crate::network::AcceptPlaintext;
 use crate::network::quic::UseQuic;
-use crate::store::index::engine::Engine;
 
 /// The headings of the help. Only the options of [`LocationArgs`] have none.
 const HEADINGS: &Groups = &[

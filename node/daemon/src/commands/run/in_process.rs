@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use tally_node_store::{Store, snapshot};
 use tally_primitives::hash::BlockHash;
 use tally_wire::identity::NodeKey;
 use tokio::runtime::Handle;
@@ -19,7 +20,6 @@ use crate::machine::{CommandError, Result, clock};
 use crate::network::Pins;
 use crate::network::connection::open_key;
 use crate::rpc::Guard;
-use crate::store::{Store, snapshot};
 
 pub struct InProcess {
     runtime: Handle,

@@ -4,6 +4,7 @@ use std::env;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tally_node_store::directory::LOCK_FILE;
 use tally_process::files::WatchedFile;
 use tally_process::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
@@ -12,7 +13,6 @@ use tokio::time::sleep;
 use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::machine::clock;
-use crate::store::directory::LOCK_FILE;
 
 const WATCH_PAUSE: Duration = Duration::from_secs(1);
 

@@ -16,6 +16,8 @@ use tally_node_core::chain::signatures::Verification;
 use tally_node_core::node::discovery::buckets::Secret;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::{Node, NodeConfig};
+use tally_node_store::Store;
+use tally_node_store::directory::RULES_FILE;
 use tally_primitives::sync::lock;
 use tally_process::files::{MAX_SMALL_BYTES, read_text};
 use tally_process::threads;
@@ -42,8 +44,6 @@ use crate::mining::{Miner, MinerStatus, Stratum};
 use crate::network::quic::UseQuic;
 use crate::network::{Lan, Transport, TransportConfig, listen};
 use crate::rpc::{self, Coinbases, Context, Summaries};
-use crate::store::Store;
-use crate::store::directory::RULES_FILE;
 use crate::web;
 use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, cannot_start, hosts, open_socket};
 

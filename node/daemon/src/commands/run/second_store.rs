@@ -18,6 +18,15 @@ use tally_node_core::mempool::RelayPolicy;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::peer::PeerInfo;
 use tally_node_core::node::{Node, NodeConfig};
+use tally_node_store::damage::Failure;
+use tally_node_store::directory::lock::{LockError, lock_directory};
+use tally_node_store::directory::{BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY};
+use tally_node_store::index::records::SnapshotBase;
+use tally_node_store::open::closed_store::{read_if_there, remove_if_there};
+use tally_node_store::open::moves::takeover::{VERDICT_FILE, require_readable, second_store};
+use tally_node_store::open::problem::{Gap, Problem};
+use tally_node_store::snapshot::{SnapshotError, coins_at};
+use tally_node_store::{Decision, Inspection, LockedDirectory, Occasion, OpenError, SecondStore, Store, StoreConfig};
 use tally_primitives::pow::Work;
 use tally_process::files::{MAX_SMALL_BYTES, Readers, read_text, replace};
 use tally_process::threads;
@@ -35,15 +44,6 @@ use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, Result, clock};
 use crate::network::connection::open_key;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
-use crate::store::damage::Failure;
-use crate::store::directory::lock::{LockError, lock_directory};
-use crate::store::directory::{BLOCKS_DIRECTORY as BLOCKS, SECOND_DIRECTORY as DIRECTORY};
-use crate::store::index::records::SnapshotBase;
-use crate::store::open::closed_store::{read_if_there, remove_if_there};
-use crate::store::open::moves::takeover::{VERDICT_FILE, require_readable, second_store};
-use crate::store::open::problem::{Gap, Problem};
-use crate::store::snapshot::{SnapshotError, coins_at};
-use crate::store::{Decision, Inspection, LockedDirectory, Occasion, OpenError, SecondStore, Store, StoreConfig};
 
 /// Why there is no verdict.
 #[derive(Debug, thiserror::Error)]

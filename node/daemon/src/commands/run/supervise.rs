@@ -14,7 +14,11 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tally_node_store::damage::{Cause, Failure};
 use tally_node_store::directory::KEY_FILE;
+use tally_node_store::directory::permissions::{act_as_owner, check_password_file, protect};
+use tally_node_store::open::identity::refuse_foreign_files;
+use tally_node_store::{LockedDirectory, Occasion, Store, StoreWatch};
 use tally_primitives::sync::lock;
 use tally_process::signals;
 use tally_process::system::{OtherUser, close_new_files, survive_file_limit};
@@ -43,10 +47,6 @@ use crate::network::connection::open_key;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
-use crate::store::damage::{Cause, Failure};
-use crate::store::directory::permissions::{act_as_owner, check_password_file, protect};
-use crate::store::open::identity::refuse_foreign_files;
-use crate::store::{LockedDirectory, Occasion, Store, StoreWatch};
 
 /// What stays the same from run to run.
 pub(super) struct Process {

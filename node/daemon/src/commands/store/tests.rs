@@ -1,10 +1,11 @@
 use std::io::{Error, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use tally_node_store::OpenError;
+use tally_node_store::directory::lock::LockError;
+
 use super::{REFUSED, kept_by_systemd};
 use crate::machine::CommandError;
-use crate::store::OpenError;
-use crate::store::directory::lock::LockError;
 
 #[test]
 fn a_drive_without_locks_is_not_full() {

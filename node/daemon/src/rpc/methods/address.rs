@@ -10,6 +10,9 @@ use std::sync::Arc;
 use serde_json::Value;
 use tally_node_core::chain::store::ChainStore;
 use tally_node_core::mempool::{Entry, Mempool};
+use tally_node_store::Store;
+use tally_node_store::index::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
+use tally_node_store::read::query::View;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, HashParseError, LockHash, Txid};
 use tally_primitives::transaction::{Coin, OutPoint};
@@ -22,9 +25,6 @@ use tally_rpc::error::RpcError;
 
 use super::json_of;
 use crate::rpc::{Context, QueryError, Result, store_error};
-use crate::store::Store;
-use crate::store::index::records::{HistoryRow, TransactionPlace, outpoint_key, outpoint_of};
-use crate::store::read::query::View;
 
 const MAX_ADDRESSES: usize = 1000;
 

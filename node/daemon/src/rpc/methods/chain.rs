@@ -9,6 +9,8 @@ use tally_node_core::chain::query::{Rewind, RewindStep};
 use tally_node_core::chain::store::{BlockUndo, ChainStore, StoreError};
 use tally_node_core::chain::{Activation, Chain, ChainError};
 use tally_node_core::node::Node;
+use tally_node_store::Store;
+use tally_node_store::index::records::SnapshotBase;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::encode;
@@ -28,8 +30,6 @@ use super::{Answer, json_of};
 use crate::driver::{ChainStatus, Core};
 use crate::machine::task::blocking;
 use crate::rpc::{Context, Result, chain_error, reports_damage, store_error, unknown_block};
-use crate::store::Store;
-use crate::store::index::records::SnapshotBase;
 
 pub(super) async fn getblockhash(context: &Context, arguments: &Arguments) -> Result<Value> {
     let height: Height = arguments.required("height")?;

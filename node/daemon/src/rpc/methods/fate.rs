@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::StoreError;
+use tally_node_store::index::records::TransactionPlace;
 use tally_primitives::conflict::Conflict;
 use tally_primitives::flow;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -20,7 +21,6 @@ use super::spenders::{
 };
 use crate::driver::Core;
 use crate::rpc::{Context, Result, store_error};
-use crate::store::index::records::TransactionPlace;
 
 pub(super) async fn gettransactionfate(context: &Context, arguments: &Arguments) -> Result<Value> {
     let followed: Option<usize> = arguments.optional("n")?;

@@ -9,6 +9,7 @@ use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_node_core::node::peers::bans::{Ban, BanError, BanTarget};
 use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo as CorePeer, Role};
+use tally_node_store::directory::BANS_FILE;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::printable::quoted;
 use tally_primitives::units::Timestamp;
@@ -25,7 +26,7 @@ use super::json_of;
 use crate::driver::Core;
 use crate::driver::arrivals::is_public;
 use crate::machine::task::blocking;
-use crate::machine::{self, BANS_FILE, clock};
+use crate::machine::{self, clock};
 use crate::rpc::{Context, Result};
 
 const DEFAULT_BAN_SECONDS: u64 = 24 * 60 * 60;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use tally_node_store::read::scan::IdScan;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::printable::quoted;
@@ -17,7 +18,6 @@ use super::json_of;
 use super::lookup::find;
 use super::spenders::{Lost, find_lost, not_found_within, read_some, removed, stale_blocks};
 use crate::rpc::{Context, Result, store_error};
-use crate::store::read::scan::IdScan;
 
 /// Fewer digits are probably a word or a number.
 const MIN_DIGITS: usize = 4;

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::{ChainStore, StoreError};
+use tally_node_store::Store;
+use tally_node_store::index::records::TransactionPlace;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{Coin, Input, OutPoint, Transaction};
@@ -22,8 +24,6 @@ use super::json_of;
 use super::lookup::{Located, find, place_of, spent_coins};
 use super::transaction_info::{Details, transaction_info};
 use crate::rpc::{Context, Result, store_error};
-use crate::store::Store;
-use crate::store::index::records::TransactionPlace;
 
 /// Maximum number of history rows in the search for a spender.
 const ROWS_READ: usize = 2000;

@@ -1,12 +1,11 @@
 //! A transaction as the answers show it, alone or as a part of a block.
 
+use tally_node_store::index::records::fee;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Coin, Output, Transaction};
 use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo, TransactionPlace};
-
-use crate::store::index::records::fee;
 
 #[derive(Default)]
 pub(super) struct Details<'a> {

@@ -6,6 +6,9 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::store::StoreError;
 use tally_node_core::mempool::Entry;
+use tally_node_store::index::records::TransactionPlace;
+use tally_node_store::read::holdings::Holdings;
+use tally_node_store::read::query::View;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::names::Name;
@@ -14,9 +17,6 @@ use tally_primitives::units::{Amount, Height};
 
 use super::person::{self, PersonsWallet};
 use super::{App, Asked};
-use crate::store::index::records::TransactionPlace;
-use crate::store::read::holdings::Holdings;
-use crate::store::read::query::View;
 use crate::web::parts::{self, Failure, Page, Paging, Result, sum};
 
 /// The node's thread copies at most this many unconfirmed transactions for one page.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::store::StoreError;
+use tally_node_store::Store;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::owners::Owners;
@@ -17,7 +18,6 @@ use tally_process::testnet::address_list;
 use super::App;
 use crate::machine::task::blocking;
 use crate::rpc::methods::address::summarize;
-use crate::store::Store;
 use crate::web::parts::{self, Result};
 
 const PAYMENTS: usize = 10;

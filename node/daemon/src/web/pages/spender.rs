@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::store::StoreError;
+use tally_node_store::index::records::TransactionPlace;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 
@@ -10,7 +11,6 @@ use super::address::place_of;
 use crate::rpc::Context;
 use crate::rpc::methods::fate::{confirmed_at, locate};
 use crate::rpc::methods::spenders::{Search, Spender};
-use crate::store::index::records::TransactionPlace;
 use crate::web::parts::{self, Failure, Page, Result};
 
 /// Number of searches that one request for a spender makes, one after the other.

@@ -2,6 +2,7 @@
 //! operator has given to the address, or that of a person of the local testnet.
 
 use maud::{Markup, html};
+use tally_node_store::index::records::fee;
 use tally_primitives::address::Address;
 use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, CoinState, Pile, Role};
@@ -13,7 +14,6 @@ use tally_primitives::transaction::Coin;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
-use crate::store::index::records::fee;
 use crate::web::flow::{self as drawing, Row, Side};
 use crate::web::parts::{self, count};
 

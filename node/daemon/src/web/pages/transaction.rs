@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_node_store::index::records::fee;
 use tally_primitives::address::Address;
 use tally_primitives::conflict::Outcome;
 use tally_primitives::flow::{self, Role};
@@ -17,7 +18,6 @@ use super::witness::{Facts, WitnessReport};
 use super::{App, Asked, bytes};
 use crate::machine::task::blocking;
 use crate::rpc::methods::{fate, fees};
-use crate::store::index::records::fee;
 use crate::web::parts::{self, Failure, Memo, Page, Paging, Result};
 
 const ROWS: usize = 20;

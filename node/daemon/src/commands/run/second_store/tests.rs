@@ -1,9 +1,9 @@
 use tally_node_core::testing::{TestChain, now};
+use tally_node_store::index::records::SnapshotBase;
 use tally_primitives::hash::{BlockHash, SetDigest};
 use tally_primitives::units::Height;
 
 use super::is_on_chain;
-use crate::store::index::records::SnapshotBase;
 
 fn base(block: BlockHash, height: u32) -> SnapshotBase {
     SnapshotBase { block, height: Height::new(height), digest: SetDigest::from_bytes([0; 32]) }

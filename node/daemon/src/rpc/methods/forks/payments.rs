@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tally_node_core::chain::store::StoreError;
+use tally_node_store::Store;
 use tally_primitives::block::Block;
 use tally_primitives::conflict::Conflict;
 use tally_primitives::hash::Txid;
@@ -19,7 +20,6 @@ use crate::rpc::methods::lookup::{Located, find};
 use crate::rpc::methods::spenders::rival_of;
 use crate::rpc::methods::summaries::{BlockId, summary};
 use crate::rpc::{Context, Result, store_error};
-use crate::store::Store;
 
 /// The search for a double spend is expensive, so only this many payments of a branch are listed with their fates.
 const MAX_LISTED: usize = 10;
