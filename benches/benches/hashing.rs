@@ -61,7 +61,7 @@ fn step_0_three_compressions(bencher: Bencher<'_, '_>) {
     let prepared = Prepared::new(&HEADER, &[0; 32]);
     bencher.counter(ItemsCount::new(NONCES)).bench_local(|| {
         (0..NONCES).fold(0, |bits, nonce| {
-            let mut state = sha256::INITIAL;
+            let mut state = tally_lanes::INITIAL;
             sha256::compress(&mut state, &sha256::words(black_box(&first)));
             sha256::compress(&mut state, &prepared.second_block(nonce));
             bits | sha256::hash_digest(&state)[7]

@@ -4,9 +4,11 @@
 //! Each instruction must wait for the one before it. So the kernel computes four hashes at a time: four versions with
 //! the same schedule, or four nonces.
 
+use tally_lanes::{INITIAL, K};
+
 use crate::candidates;
 use crate::prepared::{Hit, Kernel, Prepared};
-use crate::sha256::{INITIAL, K, small_sigma_0, small_sigma_1};
+use crate::sha256::{small_sigma_0, small_sigma_1};
 use crate::start::{DIGEST_BITS, FixedWords, HEADER_BITS, ONE_BIT, Start};
 use std::arch::aarch64::{
     uint32x4_t, vaddq_u32, vdupq_n_u32, vgetq_lane_u32, vld1q_u32, vsha256h2q_u32, vsha256hq_u32, vsha256su0q_u32,

@@ -70,7 +70,9 @@ macro_rules! extended {
 /// and the four sigmas in scope. Every function gets the attributes.
 macro_rules! double_hash {
     ($(#[$attribute:meta])*) => {
-        use crate::sha256::{self, INITIAL, K};
+        use tally_lanes::{INITIAL, K};
+
+        use crate::sha256;
         use crate::start::{DIGEST_A, DIGEST_BITS, DIGEST_E, FixedWords, HEADER_BITS, ONE_BIT, Start};
 
         /// Between two rounds: `e`, `f` and `g` are from after the last one, `a`, `b` and `c` from before it.

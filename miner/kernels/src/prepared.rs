@@ -139,7 +139,7 @@ fn midstate(header: &[u8; 80], version: u32) -> [u32; 8] {
     let mut first = [0; 64];
     first.copy_from_slice(&header[..64]);
     first[..4].copy_from_slice(&version.to_le_bytes());
-    let mut state = sha256::INITIAL;
+    let mut state = tally_lanes::INITIAL;
     sha256::compress(&mut state, &sha256::words(&first));
     state
 }

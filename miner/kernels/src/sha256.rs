@@ -2,7 +2,7 @@
 //!
 //! The kernels use this. The engine confirms their results with the sha2 crate, which is independent code.
 
-pub use tally_lanes::{INITIAL, K};
+use tally_lanes::{INITIAL, K};
 
 /// Σ0 of the standard, which a round applies to `a`.
 #[inline(always)]

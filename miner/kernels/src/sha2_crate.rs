@@ -5,10 +5,11 @@
 use std::ops::RangeInclusive;
 
 use sha2::block_api::compress256;
+use tally_lanes::INITIAL;
 
 use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
-use crate::sha256::{INITIAL, digest, meets};
+use crate::sha256::{digest, meets};
 
 pub struct Sha2Crate;
 

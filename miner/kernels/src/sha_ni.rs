@@ -18,10 +18,11 @@ use std::hint::black_box;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use tally_lanes::{INITIAL, K};
+
 use crate::bound::{self, Processor};
 use crate::candidates;
 use crate::prepared::{Hit, Kernel, Prepared};
-use crate::sha256::{INITIAL, K};
 use crate::start::{self, DIGEST_BITS, HEADER_BITS, ONE_BIT};
 
 pub struct ShaNi;

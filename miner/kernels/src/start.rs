@@ -1,7 +1,9 @@
 //! The part of the second block's compression that does not depend on the nonce, computed once for each header.
 
+use tally_lanes::{INITIAL, K};
+
 use crate::prepared::Prepared;
-use crate::sha256::{INITIAL, K, big_sigma_0, big_sigma_1, choose, majority, round, small_sigma_0, small_sigma_1};
+use crate::sha256::{big_sigma_0, big_sigma_1, choose, majority, round, small_sigma_0, small_sigma_1};
 
 /// The first padding word: a one bit after the header's last byte, or the digest's.
 pub(crate) const ONE_BIT: u32 = 0x8000_0000;
