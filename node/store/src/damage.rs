@@ -156,7 +156,9 @@ impl From<HaltCause> for Cause {
 impl From<ChainError> for Failure {
     fn from(error: ChainError) -> Self {
         let cause = match error {
-            ChainError::Store(StoreError::Damaged { .. }) | ChainError::Inconsistent { .. } => Cause::Damaged,
+            ChainError::Store(StoreError::Damaged { .. })
+            | ChainError::Inconsistent { .. }
+            | ChainError::NoLongerValid { .. } => Cause::Damaged,
             ChainError::ReorgTooDeep { .. } => Cause::ReorgTooDeep,
             _ => Cause::Refused,
         };

@@ -36,6 +36,10 @@ pub enum ChainError {
     WrongGenesis { expected: BlockHash, found: BlockHash },
     #[error("the store is inconsistent: {what}")]
     Inconsistent { what: String },
+    /// A block that was connected once breaks a rule with the store's coins. The chain blames its store for that. But in
+    /// a sound store, the rules have changed or the first verdict was wrong.
+    #[error("the store is inconsistent: block {hash} was connected before, and now: {error}")]
+    NoLongerValid { hash: BlockHash, error: Box<RuleError> },
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -53,16 +57,12 @@ impl ChainError {
     pub fn is_fatal(&self) -> bool {
         matches!(
             self,
-            Self::WrongGenesis { .. } | Self::ReorgTooDeep { .. } | Self::Inconsistent { .. } | Self::Store(_)
+            Self::WrongGenesis { .. }
+                | Self::ReorgTooDeep { .. }
+                | Self::Inconsistent { .. }
+                | Self::NoLongerValid { .. }
+                | Self::Store(_)
         )
-    }
-
-    /// The block that was valid once and breaks a rule today, if that is the error.
-    ///
-    /// The chain blames its store for that. But in a sound store, the rules have changed or the first verdict was wrong.
-    pub fn block_no_longer_valid(&self) -> Option<BlockHash> {
-        let Self::Inconsistent { what } = self else { return None };
-        NoLongerValid::block_named_in(what)
     }
 }
 
@@ -84,35 +84,11 @@ impl From<ChainError> for ConnectError {
 pub(super) enum StoreFault {
     /// It does not have a body that it said it had.
     BodyLost(EntryId),
-    NoLongerValid(NoLongerValid),
     Chain(ChainError),
 }
 
 impl From<ChainError> for StoreFault {
     fn from(error: ChainError) -> Self {
         Self::Chain(error)
-    }
-}
-
-/// A block that was connected once breaks a rule with the store's coins.
-///
-/// [`ChainError`] is stable, and cannot get a variant for this. So it becomes a text when it leaves the chain.
-pub(super) struct NoLongerValid {
-    pub hash: BlockHash,
-    pub error: RuleError,
-}
-
-impl NoLongerValid {
-    const AFTER_HASH: &str = " was connected before, and now: ";
-
-    fn block_named_in(text: &str) -> Option<BlockHash> {
-        let (start, _) = text.split_once(Self::AFTER_HASH)?;
-        start.rsplit(' ').next()?.parse().ok()
-    }
-}
-
-impl From<NoLongerValid> for ChainError {
-    fn from(NoLongerValid { hash, error }: NoLongerValid) -> Self {
-        Self::Inconsistent { what: format!("block {hash}{}{error}", NoLongerValid::AFTER_HASH) }
     }
 }

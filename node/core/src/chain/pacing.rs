@@ -45,7 +45,6 @@ impl Chain {
             }
             Err(StoreFault::Chain(ChainError::TooDeep { .. })) => return self.stay_above_lost_tip(),
             Err(StoreFault::Chain(error)) => return Err(error),
-            Err(StoreFault::NoLongerValid(refusal)) => return Err(refusal.into()),
         }
 
         self.witnesses.batches_mut().pause_if_caught_up(&self.index, self.active.tip_id());

@@ -13,7 +13,6 @@ use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-use crate::chain::error::{NoLongerValid, StoreFault};
 use crate::chain::ids::BlockIds;
 use crate::chain::index::EntryId;
 use crate::chain::store::BlockStatus;
@@ -39,13 +38,13 @@ pub struct BlockedReorg {
 
 impl Chain {
     /// Fails if the store may be the reason why a block breaks a rule.
-    pub(super) fn rule_out_damage(&mut self, id: EntryId, error: &RuleError) -> Result<(), StoreFault> {
+    pub(super) fn rule_out_damage(&mut self, id: EntryId, error: &RuleError) -> Result<(), ChainError> {
         // An older version may have connected a block that a newer rule forbids. Any other block stays valid.
         let entry = self.index.get(id);
         if entry.status == BlockStatus::Connected && error.rule_id().change().is_none() {
-            return Err(StoreFault::NoLongerValid(NoLongerValid { hash: entry.hash, error: error.clone() }));
+            return Err(ChainError::NoLongerValid { hash: entry.hash, error: Box::new(error.clone()) });
         }
-        Ok(self.audit_before_blaming()?)
+        self.audit_before_blaming()
     }
 
     /// Has the store read through all coins before a block is marked invalid because of them: a disk that has lost a

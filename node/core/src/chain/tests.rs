@@ -3,7 +3,6 @@ use std::sync::Arc;
 
 use proptest::prelude::{ProptestConfig, any};
 use proptest::{prop_assert, prop_assert_eq, proptest};
-use tally_consensus::error::RuleError;
 use tally_primitives::block::Header;
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid, Wtxid};
 use tally_primitives::pow::CompactTarget;
@@ -11,9 +10,7 @@ use tally_primitives::transaction::{Coin, OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_wire::limits::MAX_LOCATOR_HASHES as MAX_LOCATOR;
 
-use crate::chain::ChainError;
 use crate::chain::coins::{CoinsCache, change_coin};
-use crate::chain::error::NoLongerValid;
 use crate::chain::index::{BlockIndex, EntryId};
 use crate::chain::store::memory::MemoryStore;
 use crate::chain::store::{ChainStore, ChangeSet, CoinChange, CoinChanges, CoinFigures, CoinSetHash, CoinStats};
@@ -296,15 +293,4 @@ fn many_waiting_figures_need_no_stack() {
     let waiting = |count| (0..count).fold(CoinFigures::default(), |figures, _| figures.after(Arc::default()));
     assert_eq!(waiting(3_000).get(), CoinStats::default());
     drop(waiting(30_000));
-}
-
-#[test]
-fn an_error_names_the_block_no_longer_valid() {
-    let hash = header(BlockHash::ZERO, 7, 0).hash();
-    let broken = RuleError::MissingCoin { outpoint: OutPoint { txid: Txid::ZERO, index: 0 } };
-    assert_eq!(ChainError::from(NoLongerValid { hash, error: broken.clone() }).block_no_longer_valid(), Some(hash));
-
-    let damage = ChainError::Inconsistent { what: format!("block {hash}: it has no undo") };
-    assert_eq!(damage.block_no_longer_valid(), None);
-    assert_eq!(ChainError::Rule { hash, error: broken }.block_no_longer_valid(), None);
 }

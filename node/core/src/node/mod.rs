@@ -453,7 +453,9 @@ impl Node {
         self.chain.end_batches();
         if !std::mem::replace(&mut self.halted, true) {
             let cause = match error {
-                ChainError::Inconsistent { .. } | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
+                ChainError::Inconsistent { .. }
+                | ChainError::NoLongerValid { .. }
+                | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
                 ChainError::ReorgTooDeep { .. } => HaltCause::ReorgTooDeep,
                 _ => HaltCause::Refused,
             };

@@ -69,7 +69,8 @@ fn a_lost_coin_never_invalidates_an_old_block() {
     chain.store.lose_coin(&blocks[2].transactions[1].inputs[0].outpoint);
     let mut reopened = TestChain::open(chain.store.clone()).unwrap();
     let error = reopened.chain.reconsider_block(&blocks[2].hash()).unwrap_err();
-    assert!(matches!(error, ChainError::Inconsistent { .. }) && error.is_fatal(), "{error}");
+    assert!(matches!(error, ChainError::NoLongerValid { hash, .. } if hash == blocks[2].hash()), "{error}");
+    assert!(error.is_fatal());
     assert!(!reopened.chain.index().entry(&blocks[2].hash()).unwrap().is_invalid());
 }
 

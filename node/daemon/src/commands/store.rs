@@ -496,9 +496,8 @@ fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundInd
 
     // A broken rule is not damage, whether the node was stopped or killed.
     let refused_block = match caught_up {
-        Err(CatchUpError::Chain(error)) => {
-            Some(error.block_no_longer_valid().ok_or_else(|| store.damage().explain(error))?)
-        }
+        Err(CatchUpError::Chain(ChainError::NoLongerValid { hash, .. })) => Some(hash),
+        Err(CatchUpError::Chain(error)) => return Err(store.damage().explain(error)),
         Ok(_) | Err(CatchUpError::Stopped) => None,
     };
 

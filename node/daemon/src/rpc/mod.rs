@@ -147,7 +147,7 @@ fn chain_error(error: ChainError) -> RpcError {
             RpcError::new(MISC_ERROR, error.to_string())
         }
         ChainError::Store(error) => store_error(error),
-        ChainError::Inconsistent { .. } | ChainError::WrongGenesis { .. } => {
+        ChainError::Inconsistent { .. } | ChainError::NoLongerValid { .. } | ChainError::WrongGenesis { .. } => {
             RpcError::new(DATABASE_ERROR, error.to_string())
         }
         _ => with_rule(RpcError::new(VERIFY_REJECTED, error.to_string()), error.rule_id()),
