@@ -40,14 +40,9 @@ pub struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    /// The whole page. All text in `content` and in the frame is escaped.
-    pub fn around(&self, content: &Markup) -> Markup {
-        self.around_with(&html! {}, &html! {}, content)
-    }
-
-    /// The same with more elements in the `head`, and after the navigation.
-    #[doc(hidden)]
-    pub fn around_with(&self, head: &Markup, tools: &Markup, content: &Markup) -> Markup {
+    /// The whole page. `head` has further elements of the HTML head, and `tools` follow the navigation. All text in the
+    /// frame is escaped.
+    pub fn around(&self, head: &Markup, tools: &Markup, content: &Markup) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -79,9 +74,9 @@ impl Frame<'_> {
         }
     }
 
-    /// The whole page as an answer to a request.
+    /// The whole page as an answer to a request, without further elements or tools.
     pub fn response(&self, content: &Markup) -> Response {
-        Html(self.around(content).into_string()).into_response()
+        Html(self.around(&html! {}, &html! {}, content).into_string()).into_response()
     }
 }
 

@@ -96,7 +96,7 @@ pub fn protect<S: Clone + Send + Sync + 'static>(router: Router<S>, hosts: Allow
     router.layer(middleware::from_fn(move |mut request: Request, next: Next| {
         let hosts = Arc::clone(&hosts);
         async move {
-            let judged = judge_all(request.method(), request.headers(), request.extensions(), &hosts);
+            let judged = judge(request.method(), request.headers(), request.extensions(), &hosts);
             let mut response = match judged {
                 Ok(()) => {
                     let seen = || SiteUrl::of(request.headers(), request.extensions());
@@ -116,12 +116,8 @@ pub fn protect<S: Clone + Send + Sync + 'static>(router: Router<S>, hosts: Allow
     }))
 }
 
-/// Decides by its headers whether a request is answered that came without TLS, or why not.
-pub fn judge(method: &Method, headers: &HeaderMap, hosts: &AllowedHosts) -> Result<(), &'static str> {
-    judge_all(method, headers, &Extensions::new(), hosts)
-}
-
-fn judge_all(
+/// Decides whether a request is answered, or why not.
+fn judge(
     method: &Method,
     headers: &HeaderMap,
     extensions: &Extensions,

@@ -21,7 +21,7 @@ use axum::Router;
 use axum::body::{Body, HttpBody};
 use axum::extract::ConnectInfo;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
+use axum::http::{HeaderValue, Request, Response, StatusCode, header};
 use axum::response::IntoResponse;
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::rt::{Sleep, Timer};
@@ -98,26 +98,15 @@ impl Server {
         Self { encryption, ..self }
     }
 
-    /// Keeps some places free of strangers' requests. `knows` decides whether a request's headers prove who sent it.
-    /// After that its connection may be idle for longer.
+    /// Keeps some places free of strangers' requests. `knows` decides whether a request proves who sent it. After that
+    /// its connection may be idle for longer.
+    ///
+    /// The client's address is in the request's extensions, as [`ConnectInfo`]. What `knows` adds there reaches the
+    /// routes, so that nothing has to be decided twice.
     #[must_use]
-    pub fn keep_room(self, places: usize, knows: impl Fn(&HeaderMap) -> bool + Send + Sync + 'static) -> Self {
-        self.keep_room_for(places, move |request| knows(&request.headers))
-    }
-
-    /// The same for a decision that needs more than the headers. The client's address is in the request's extensions, as
-    /// [`ConnectInfo`]. What `knows` adds there reaches the routes, so that nothing has to be decided twice.
-    #[must_use]
-    pub fn keep_room_for(mut self, places: usize, knows: impl Fn(&mut Parts) -> bool + Send + Sync + 'static) -> Self {
+    pub fn keep_room(mut self, places: usize, knows: impl Fn(&mut Parts) -> bool + Send + Sync + 'static) -> Self {
         self.listener.places().keep(places);
         self.rules.knows = Arc::new(knows);
-        self
-    }
-
-    /// Uses another limit than [`HEADER_LIMIT`].
-    #[must_use]
-    pub fn with_header_limit(mut self, limit: Duration) -> Self {
-        self.rules.header_limit = limit;
         self
     }
 

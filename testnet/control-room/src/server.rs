@@ -243,7 +243,7 @@ async fn serve(listener: TcpListener, app: App, audience: Audience, encryption: 
     let connections = CONNECTIONS + if class.is_some() { class::CONNECTIONS } else { 0 };
     let server = WebServer::new(Limited::new(listener, connections).with_idle_limit(IDLE_LIMIT))
         .encrypted(encryption)
-        .keep_room(KEPT_PLACES, move |headers| has_token(headers, &token));
+        .keep_room(KEPT_PLACES, move |request| has_token(&request.headers, &token));
 
     // Never resolves: the server ends when this function is dropped.
     let serving = server.serve(routes, pending());

@@ -76,7 +76,7 @@ fn server(listener: TcpListener, guard: Arc<Guard>, encryption: Option<Encryptio
     let places = share_descriptors(HTTP_CONNECTIONS);
     // Clients without the right cookie or password can only take half of the places.
     let server = Server::new(Limited::new(listener, places)).encrypted(encryption);
-    server.keep_room_for(places / 2, move |request| guard.recognise(request))
+    server.keep_room(places / 2, move |request| guard.recognise(request))
 }
 
 const BODY_LIMIT: Duration = Duration::from_secs(30);

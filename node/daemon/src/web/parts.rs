@@ -175,7 +175,7 @@ impl Reply<'_> {
             (content)
         };
 
-        let page = frame.around_with(&script, &search_form(), &content);
+        let page = frame.around(&script, &search_form(), &content);
         let policy = [(header::CONTENT_SECURITY_POLICY, live::content_security_policy())];
         (status, policy, Html(page.into_string())).into_response()
     }

@@ -1,6 +1,6 @@
 use axum::Router;
 use axum::body::{Body, to_bytes};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, header};
+use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, header};
 use axum::response::{Html, Redirect};
 use axum::routing::get;
 use hyper::service::Service;
@@ -13,7 +13,7 @@ fn headers(lines: &[(&'static str, &'static str)]) -> HeaderMap {
 }
 
 fn answered(method: Method, lines: &[(&'static str, &'static str)]) -> bool {
-    judge(&method, &headers(lines), &AllowedHosts::new(&["Classroom.example".to_owned()])).is_ok()
+    judge(&method, &headers(lines), &Extensions::new(), &AllowedHosts::new(&["Classroom.example".to_owned()])).is_ok()
 }
 
 #[test]
@@ -109,7 +109,9 @@ fn a_proxy_opens_no_way_for_other_pages() {
 #[test]
 fn the_owners_address_is_ours() {
     let hosts = AllowedHosts::default().with_public(Some("https://node.example/tally/".parse().unwrap()));
-    let asks = |lines: &[(&'static str, &'static str)]| judge(&Method::POST, &headers(lines), &hosts).is_ok();
+    let asks = |lines: &[(&'static str, &'static str)]| {
+        judge(&Method::POST, &headers(lines), &Extensions::new(), &hosts).is_ok()
+    };
     let host = ("host", "127.0.0.1:8080");
     assert!(asks(&[host, ("origin", "https://node.example")]) && asks(&[("host", "node.example")]));
     for origin in ["http://node.example", "https://node.example:444", "https://other.example"] {

@@ -113,7 +113,7 @@ async fn silence_ends_at_the_limit() {
 #[tokio::test]
 async fn known_clients_may_pause_for_longer() {
     let (server, address) = server(4, SOON).await;
-    let server = server.keep_room(1, |headers| headers.contains_key("x-token"));
+    let server = server.keep_room(1, |request| request.headers.contains_key("x-token"));
     tokio::spawn(server.serve(routes(), pending()));
     let mut known = answered(address, "x-token: 1\r\n").await;
     // This one got its answer later, and has to go all the same.
@@ -153,7 +153,7 @@ async fn silent_connections_make_room_for_the_next() {
 async fn strangers_cannot_keep_the_owner_out() {
     let (server, address) = server(3, NEVER).await;
     let (routes, mut beginnings) = slow_route(routes(), &Arc::default());
-    let server = server.keep_room(1, |headers| headers.contains_key("x-token"));
+    let server = server.keep_room(1, |request| request.headers.contains_key("x-token"));
     tokio::spawn(server.serve(routes, pending()));
     let mut held = Vec::new();
     for _ in 0..2 {
@@ -170,7 +170,7 @@ async fn strangers_cannot_keep_the_owner_out() {
 #[tokio::test]
 async fn requests_that_arrive_slowly_make_room() {
     let (server, address) = server(3, NEVER).await;
-    let server = server.keep_room(1, |headers| headers.contains_key("x-token"));
+    let server = server.keep_room(1, |request| request.headers.contains_key("x-token"));
     let (begun, mut beginnings) = mpsc::unbounded_channel();
     let read = move |request: Request| {
         // The test may have ended.

@@ -6,6 +6,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use maud::Markup;
 use serde_json::{Value, json};
 use tally_net::attack::Pace;
 use tally_net::files::Layout;
@@ -57,7 +58,7 @@ fn the_server_has_all_scripts_once() {
 
 #[test]
 fn the_page_allows_no_code_from_elsewhere() {
-    let page = frame().around(&content()).into_string();
+    let page = frame().around(&Markup::default(), &Markup::default(), &content()).into_string();
     assert!(!page.contains("style=") && !page.contains("onclick"), "the content security policy forbids both");
 }
 
