@@ -22,5 +22,3 @@ mod session;
 pub use endpoint::{Quic, QuicConfig};
 pub use port::bind;
 pub use session::{PeerStreams, QuicError};
-pub use tally_meet::limits::MAX_ANCHORS;
-pub use tally_meet::output::NoWay;

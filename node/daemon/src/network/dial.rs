@@ -6,9 +6,10 @@ use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use tally_meet::output::NoWay;
 use tally_primitives::sync::lock;
 use tally_process::{lookup, threads};
-use tally_quic::{NoWay, QuicError};
+use tally_quic::QuicError;
 use tally_rpc::node_log;
 use tally_wire::groups::canonical;
 use tally_wire::peer_address::{Target, with_default_port};

@@ -4,10 +4,12 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
+use tally_meet::limits::MAX_ANCHORS;
+use tally_meet::output::NoWay;
 use tally_primitives::hash::BlockHash;
 use tally_process::lookup::look_up_all;
 use tally_process::threads;
-use tally_quic::{MAX_ANCHORS, NoWay, PeerStreams, Quic, QuicConfig, QuicError};
+use tally_quic::{PeerStreams, Quic, QuicConfig, QuicError};
 use tally_wire::connection::PeerConnection;
 use tally_wire::groups::AddressGroups;
 use tally_wire::identity::{NodeId, NodeKey};
