@@ -26,6 +26,7 @@
 //! | `aarch64` | the SHA-256 instructions of ARM |
 //! | [`kernel`] | the list of all kernels, and the choice of the fastest |
 //! | [`engine`] | threads, jobs, rate limit, pause, counters |
+//! | `nonce_search` | the lowest nonce of one header: [`NonceSearch`] |
 //!
 //! To support another instruction set, add a file like `scalar` and a line in [`kernel::all`]. Only the kernels' files
 //! are `unsafe`, for two reasons. They call functions that are compiled for instructions which not every processor has,
@@ -44,6 +45,7 @@ mod bound;
 mod candidates;
 pub mod engine;
 pub mod kernel;
+mod nonce_search;
 pub mod prepared;
 pub mod scalar;
 pub mod sha256;
@@ -55,5 +57,6 @@ pub mod work;
 
 pub use engine::schedule::chance;
 pub use engine::{Engine, EngineConfig, EngineError, Found};
+pub use nonce_search::NonceSearch;
 pub use prepared::{Hit, Kernel, Prepared};
 pub use work::{BIP_320_MASK, CoinbaseWork, Job, Report, Work};

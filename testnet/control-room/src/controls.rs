@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
+use tally_kernels::NonceSearch;
 use tally_net::attack::Pace;
 use tally_net::files::Error;
 use tally_net::network::people;
@@ -475,9 +475,10 @@ const MAX_WRONG_TRIES: u32 = 10;
 /// Does the work for a block without payments.
 fn mine_alone(template: &BlockTemplate, coinbase: Transaction) -> Block {
     let header = template.header(MerkleRoot::from_bytes(coinbase.wtxid().to_bytes()));
-    let meets = |nonce: &u32| template.target.is_met_by(&Header { nonce: *nonce, ..header }.hash());
+    let search = NonceSearch::new(&header.to_bytes(), &template.target.to_be_bytes());
+
     // With the difficulty of such a network, one of four billion numbers is always good enough.
-    let nonce = (0..=u32::MAX).into_par_iter().find_any(meets).unwrap_or_default();
+    let nonce = search.finish().unwrap_or_default();
     Block { header: Header { nonce, ..header }, transactions: vec![coinbase] }
 }
 

@@ -6,8 +6,6 @@
 //! Each Stratum connection has its own task, which checks its shares, and the core's sessions decide what to answer. The
 //! node creates a template only once for all connections. So many miners do not slow down the node.
 
-pub(crate) mod nonce_search;
-
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -6,11 +6,12 @@
 use std::sync::Arc;
 
 use serde_json::Value;
+use tally_kernels::NonceSearch;
 use tally_node_core::chain::{BlockFate, ChainError};
 use tally_node_core::mining::BlockTemplate;
 use tally_node_core::node::Node;
 use tally_primitives::address::Address;
-use tally_primitives::block::Block;
+use tally_primitives::block::{Block, Header};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::pow::Target;
@@ -25,7 +26,6 @@ use super::transactions::decode_transaction;
 use super::{json_of, refusals};
 use crate::driver::Stopped;
 use crate::machine::task::blocking;
-use crate::mining::nonce_search::NonceSearch;
 use crate::rpc::{Context, Result, chain_error};
 
 const MAX_GENERATED: u32 = 10_000;
@@ -194,7 +194,7 @@ fn check_effort(template: &BlockTemplate) -> Result<()> {
 /// Does the proof of work. `None` if the tip changes, or if no tries or no nonces are left. Each failed hash
 /// takes one of `tries_left`, if there is such a limit.
 async fn solve(context: &Context, block: Block, target: Target, tries_left: &mut Option<u64>) -> Result<Option<Block>> {
-    let mut search = NonceSearch::new(block.header, target);
+    let mut search = NonceSearch::new(&block.header.to_bytes(), &target.to_be_bytes());
     loop {
         if *context.stop.borrow() {
             return Err(Stopped.into());
@@ -211,7 +211,8 @@ async fn solve(context: &Context, block: Block, target: Target, tries_left: &mut
             *left -= search.tries() - tries_before;
         }
 
-        if let Some(header) = solved {
+        if let Some(nonce) = solved {
+            let header = Header { nonce, ..block.header };
             return Ok(Some(Block { header, ..block }));
         }
         let is_stale = context.node.work().borrow().tip != block.header.prev_block;

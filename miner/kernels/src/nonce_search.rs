@@ -1,11 +1,11 @@
-//! Finds the lowest nonce of one header, for blocks on demand. The result depends neither on the kernel nor on the
-//! number of threads.
+//! Finds the lowest nonce of one header, for a single block on demand. The result depends neither on the kernel nor on
+//! the number of threads.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use tally_kernels::{Prepared, kernel};
-use tally_primitives::block::Header;
-use tally_primitives::pow::Target;
+use crate::engine::schedule::chance;
+use crate::kernel;
+use crate::prepared::Prepared;
 
 const NONCES: u64 = 1 << 32;
 
@@ -24,7 +24,6 @@ const PIECES_PER_STEP: u64 = 64;
 
 /// Tries the nonces from 0, in steps, so that the caller can stop in between.
 pub struct NonceSearch {
-    header: Header,
     prepared: Prepared,
     piece: u64,
     threads: usize,
@@ -33,14 +32,24 @@ pub struct NonceSearch {
 }
 
 impl NonceSearch {
+    /// The header's own nonce is ignored. The target has its most significant byte first.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and limited afterwards")]
-    pub fn new(header: Header, target: Target) -> NonceSearch {
-        let expected_hashes = target.work().to_f64();
+    pub fn new(header: &[u8; 80], target: &[u8; 32]) -> NonceSearch {
+        let expected_hashes = 1.0 / chance(target);
         let piece = ((expected_hashes / PIECES_PER_SEARCH) as u64).clamp(SHORTEST_PIECE, LONGEST_PIECE);
         let threads = ((expected_hashes / HASHES_PER_THREAD) as usize).clamp(1, rayon::current_num_threads());
 
-        let prepared = Prepared::new(&header.to_bytes(), &target.to_be_bytes());
-        NonceSearch { header, prepared, piece, threads, next: 0 }
+        NonceSearch { prepared: Prepared::new(header, target), piece, threads, next: 0 }
+    }
+
+    /// Takes steps until a nonce is enough. `None` if no nonce is.
+    pub fn finish(mut self) -> Option<u32> {
+        while !self.is_exhausted() {
+            if let Some(nonce) = self.step(u64::MAX) {
+                return Some(nonce);
+            }
+        }
+        None
     }
 
     /// Whether a step takes less time than handing it to another thread.
@@ -57,8 +66,8 @@ impl NonceSearch {
         self.next >= NONCES
     }
 
-    /// Tries the next nonces, at most `limit`. Returns the header with the lowest one that is enough.
-    pub fn step(&mut self, limit: u64) -> Option<Header> {
+    /// Tries the next nonces, at most `limit`. Returns the lowest one that is enough.
+    pub fn step(&mut self, limit: u64) -> Option<u32> {
         let length = self.piece * PIECES_PER_STEP * self.threads as u64;
         let end = (self.next + length.min(limit)).min(NONCES);
 
@@ -72,8 +81,7 @@ impl NonceSearch {
         });
 
         self.next = lowest_hit.into_inner();
-        let nonce = u32::try_from(self.next).ok().filter(|_| self.next < end)?;
-        Some(Header { nonce, ..self.header })
+        u32::try_from(self.next).ok().filter(|_| self.next < end)
     }
 
     /// Takes pieces in rising order, up to `lowest_hit`. So every nonce below that is tried by some thread.
