@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tally_node_core::chain::store::memory::MemoryStore;
-use tally_node_core::input::Random;
 use tally_node_core::mempool::{Mempool, MempoolError, RelayPolicy};
 use tally_node_core::mining::BlockTemplate;
 use tally_node_core::testing::{self, TestChain};
@@ -17,6 +16,7 @@ use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::{Allocation, Params};
+use tally_primitives::random::Random;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};

@@ -1,4 +1,4 @@
-//! What every module needs: time, random numbers, limits, and records of an earlier run.
+//! What every module needs: time, memories of limited size, and records of an earlier run.
 //!
 //! A node looks at no clock and throws no dice. Its driver passes in the time with each call, and one seed at the
 //! start. So the same calls always lead to the same result.
@@ -11,10 +11,6 @@ use serde::de::DeserializeOwned;
 use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::{BlockHash, sha256d};
 use tally_primitives::units::Timestamp;
-
-pub use tally_primitives::random::Random;
-
-pub(crate) use tally_wire::limits::RateLimit;
 
 /// How the *date* stands to `now`.
 ///

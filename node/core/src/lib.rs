@@ -49,7 +49,7 @@
 //! | room | what |
 //! |---|---|
 //! | [`validator`] | all of validation on one page: the reference for `chain` |
-//! | [`input`] | what every room needs: time, random numbers, limits, records of an earlier run |
+//! | [`input`] | what every room needs: time, memories of limited size, records of an earlier run |
 //! | [`chain`] | headers and blocks in, the active chain and its coins out |
 //! | [`mempool`] | transactions that wait for a block |
 //! | [`mining`] | the block to mine next |
@@ -68,6 +68,3 @@ pub mod stratum;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod validator;
-
-/// Chain, mempool and peer events, as subscribers of the RPC receive them.
-pub use tally_rpc::events as event;

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::limits::{
     MAX_ADDRESS_BOOK, MAX_INBOUND_PEERS, MAX_LOW_WORK_HELD, MAX_SERVE_QUEUE, MAX_TRANSACTIONS_REQUESTS,
@@ -14,6 +13,7 @@ use tally_node_core::testing;
 use tally_primitives::block::Header;
 use tally_primitives::hash::{BlockHash, LockHash, Txid, Wtxid};
 use tally_primitives::pow::Work;
+use tally_primitives::random::Random;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint};
 use tally_primitives::units::Height;

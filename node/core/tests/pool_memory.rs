@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::mempool::{Mempool, MempoolError, RelayPolicy};
 use tally_node_core::testing::{self, TestChain};
 use tally_primitives::encode;
+use tally_primitives::random::Random;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use targets::{TARGETS, run, seeds};
 
 fn folder(target: &str) -> PathBuf {

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use serde::{Serialize, Serializer};
-use tally_node_core::input::Random;
 use tally_primitives::hash::sha256;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
 /// Microseconds since the beginning of a world. Finer than a node's clock, so that the time of a message on a fast line

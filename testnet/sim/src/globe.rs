@@ -2,7 +2,7 @@
 //! blocks as large. The simulator SimBlock (Aoki and others 2019) has the same world with simplified nodes, so both can
 //! be compared. Here every node is a real one.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::events::{LogHash, VirtualTime};
 use crate::network::address::MAX_HOSTS;

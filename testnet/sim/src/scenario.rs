@@ -6,9 +6,9 @@
 //! can repeat it. Here a thousand worlds take minutes, and a seed repeats the one that failed, with a trace.
 
 use serde::Serialize;
-use tally_node_core::input::Random;
 use tally_node_core::node::limits::MAX_STALL_TIMEOUT_MS;
 use tally_primitives::hash::sha256;
+use tally_primitives::random::Random;
 
 use crate::events::LogHash;
 use crate::network::{Latency, Link, Network, Partition, PartitionKind, Topology};

@@ -14,7 +14,7 @@ const HEAVY: usize = 4;
 const MINUTE_MS: u64 = 60_000;
 
 fn ring() -> World {
-    let mut random = tally_node_core::input::Random::new(1);
+    let mut random = tally_primitives::random::Random::new(1);
     let links = Topology::Ring.links(HOSTS, &mut random);
     World::new(WorldConfig {
         framed: true,

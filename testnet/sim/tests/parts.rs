@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_sim::events::{EventLog, EventQueue, HostClock, VirtualTime};
 use tally_sim::globe::Globe;

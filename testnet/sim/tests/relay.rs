@@ -1,8 +1,8 @@
 //! How many trips a block takes from node to node.
 
-use tally_node_core::input::Random;
 use tally_node_core::node::limits::{DEFAULT_TRICKLE_MEAN_MS, RELAY_FIRST_TRANSACTIONS};
 use tally_node_core::testing;
+use tally_primitives::random::Random;
 use tally_sim::network::{Network, Topology};
 use tally_sim::world::traffic::Miner;
 use tally_sim::world::{World, WorldConfig, checkers};

@@ -16,7 +16,7 @@ fn world(seed: u64, hosts: usize, links: Vec<Link>, delay_ms: u64) -> World {
 }
 
 fn star(hosts: usize) -> Vec<Link> {
-    Topology::Star.links(hosts, &mut tally_node_core::input::Random::new(0))
+    Topology::Star.links(hosts, &mut tally_primitives::random::Random::new(0))
 }
 
 fn assert_sound(world: &World) {
@@ -98,7 +98,7 @@ fn a_child_overtakes_its_parent_on_the_network() {
 
 #[test]
 fn a_payment_reaches_every_mempool_within_a_second() {
-    let links = Topology::Line.links(5, &mut tally_node_core::input::Random::new(0));
+    let links = Topology::Line.links(5, &mut tally_primitives::random::Random::new(0));
     let mut slowest = 0;
     for seed in 0..20 {
         let mut world = world(seed, 5, links.clone(), 1);

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
-use tally_node_core::input::Random;
 use tally_primitives::deployment::{Deployment, DeploymentState, RuleChange};
+use tally_primitives::random::Random;
 use tally_primitives::units::Height;
 use tally_sim::network::{Latency, Network, Topology, all_linked};
 use tally_sim::scenario::settle;

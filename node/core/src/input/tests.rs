@@ -1,6 +1,7 @@
 use tally_primitives::units::Timestamp;
+use tally_wire::limits::RateLimit;
 
-use crate::input::{RateLimit, Recent, WallClock};
+use crate::input::{Recent, WallClock};
 
 #[test]
 fn a_moment_is_found_by_its_date() {

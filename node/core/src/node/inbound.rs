@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use tally_primitives::units::Timestamp;
+use tally_wire::groups::{AddressGroups, Group};
+use tally_wire::limits::RateLimit;
 
-use crate::input::RateLimit;
-use crate::node::discovery::buckets::{AddressGroups, Group, Purpose, Secret, address_bytes, machine};
+use crate::node::discovery::buckets::{Purpose, Secret, address_bytes, machine};
 use crate::node::discovery::outbound::FindingConfig;
 use crate::node::limits::{
     CALL_REFILL_MS, CALLS_AT_ONCE, MAX_CALLERS, PROTECTED_BY_BLOCK, PROTECTED_BY_GROUP, PROTECTED_BY_PING,

@@ -2,8 +2,6 @@
 
 use tally_wire::peer_address::Target;
 
-pub use tally_wire::version::PROTOCOL_VERSION;
-
 // Connections.
 
 /// The oldest protocol version that we talk to.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
-use crate::input::Random;
 use crate::node::discovery::buckets::machine;
 use crate::stratum::constants::{
     AVOID_MS, MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS, MAX_REMEMBERED_ADDRESSES, QUIET_MS,

@@ -11,8 +11,8 @@ use tally_primitives::units::Timestamp;
 use tally_stratum::message::{self, BadLine};
 use tally_stratum::request::{ROLLABLE_VERSION_BITS, user_name};
 use tally_stratum::{Configure, Difficulty, ExtraNonce, Message, Submit, call};
+use tally_wire::limits::RateLimit;
 
-use crate::input::RateLimit;
 use crate::stratum::constants::{
     AUTHORIZE_TIMEOUT_MS, BAD_BURST, BAD_REFILL_MS, EXPLAIN_MS, IDLE_TIMEOUT_MS, MAX_AGENT_CHARS, MAX_DIFFICULTY,
     MAX_JOBS, MAX_RATE_FACTOR, MIN_DIFFICULTY, RENEW_AFTER_SHARES, REQUEST_BURST, REQUEST_REFILL_MS, SHARES_PER_MINUTE,

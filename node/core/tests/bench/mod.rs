@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tally_node_core::chain::store::memory::MemoryStore;
-use tally_node_core::event::Event;
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::node::{Node, NodeConfig, Output};
@@ -13,6 +12,7 @@ use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Height, Timestamp};
+use tally_rpc::events::Event;
 use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, InventoryItem, Message, Services, Version};
 

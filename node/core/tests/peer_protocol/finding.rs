@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::discovery::address_book::SavedBook;
-use tally_node_core::node::discovery::buckets::{AddressGroups, EclipseDefences};
+use tally_node_core::node::discovery::buckets::EclipseDefences;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::{Direction, PeerId, Role};
 use tally_node_core::testing;
+use tally_wire::groups::AddressGroups;
 use tally_wire::{AddressRecord, InventoryItem, Message, Services, Version};
 
 use crate::bench::Bench;

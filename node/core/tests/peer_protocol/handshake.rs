@@ -1,11 +1,11 @@
 //! Both sides say who they are, in order, in time, and on the same network.
 
-use tally_node_core::event::Event;
 use tally_node_core::node::NodeConfig;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::hash::BlockHash;
+use tally_rpc::events::Event;
 use tally_wire::{FrameError, Message, MessageKind, Services, Version};
 
 use crate::bench::Bench;

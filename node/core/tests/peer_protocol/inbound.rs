@@ -4,13 +4,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use tally_node_core::node::NodeConfig;
-use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::MAX_DISCOURAGED;
 use tally_node_core::node::output::Warning;
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::testing;
+use tally_wire::groups::AddressGroups;
 use tally_wire::{InventoryItem, Message, Version};
 
 use crate::bench::{Bench, block};

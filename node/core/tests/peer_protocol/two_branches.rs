@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use tally_node_core::event::Event;
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::block::Block;
+use tally_rpc::events::Event;
 
 use super::sync::chain;
 use crate::bench::{Bench, block, headers};

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use tally_consensus::error::RuleId;
-use tally_node_core::event::RemovalReason;
 use tally_node_core::mempool::{KeptTransaction, MempoolError, RelayPolicy};
 use tally_node_core::testing::{MATURITY, allocations, lock_of, now, outputs_of, pay_on, rich_key, spend, split};
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
+use tally_rpc::events::RemovalReason;
 
 use super::Bench;
 

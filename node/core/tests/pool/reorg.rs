@@ -1,6 +1,5 @@
 //! The mempool after a reorganisation that changes coins or heights, or confirms a double spend.
 
-use tally_node_core::event::RemovalReason;
 use tally_node_core::mempool::{PoolUpdate, RelayPolicy};
 use tally_node_core::testing::{
     BlockBuilder, MATURITY, allocations, branch_on, lock_of, outputs_of, pay_on, rich_key, spend, split,
@@ -8,6 +7,7 @@ use tally_node_core::testing::{
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+use tally_rpc::events::RemovalReason;
 
 use super::Bench;
 

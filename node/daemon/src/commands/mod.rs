@@ -17,11 +17,11 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, CommandFactory, Parser, Subcommand};
 use tally_node_core::chain::ids;
-use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_node_store::index::records::INDEX_VERSION;
 use tally_node_store::snapshot::SNAPSHOT_VERSION;
 use tally_primitives::printable;
 use tally_process::{arguments, lines, wrap};
+use tally_wire::version::PROTOCOL_VERSION;
 
 use crate::machine::{CommandError, Result, random_bytes};
 use access::{TokenArgs, UserArgs};

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use tally_node_core::event::Event;
+use tally_rpc::events::Event;
 
 use crate::network::Traffic;
 

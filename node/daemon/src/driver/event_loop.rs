@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use tally_node_core::chain::store::ChangeSet;
-use tally_node_core::event::Event;
 use tally_node_core::node::Output;
 use tally_node_core::node::peers::peer::PeerId;
 use tally_node_store::damage::Failure;
 use tally_primitives::units::Timestamp;
+use tally_rpc::events::Event;
 use tokio::sync::oneshot;
 
 use super::block_dates::BlockDates;

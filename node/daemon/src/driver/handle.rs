@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tally_node_core::chain::{BlockFate, ChainError};
-use tally_node_core::event::Event;
 use tally_node_core::node::output::Warning;
 use tally_primitives::block::Block;
 use tally_primitives::units::Timestamp;
+use tally_rpc::events::Event;
 use tokio::sync::{broadcast, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 

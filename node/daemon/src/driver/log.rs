@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use tally_node_core::event::Event;
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::params::Params;
 use tally_primitives::twins::explain_spelling;
 use tally_process::tally::commands_in;
+use tally_rpc::events::Event;
 
 /// Logs a line for each tip, except during the initial sync, which has a progress bar.
 pub(super) fn log_event(event: &Event, is_syncing: bool) {

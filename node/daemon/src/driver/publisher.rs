@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use tally_node_core::chain::{Chain, Tip};
-use tally_node_core::event::{Event, RemovalReason};
 use tally_node_core::input::WallClock;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
+use tally_rpc::events::{Event, RemovalReason};
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 

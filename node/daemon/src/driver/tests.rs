@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tally_node_core::chain::store::ChainStore;
-use tally_node_core::event::Event;
 use tally_node_core::mempool::KeptTransaction;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_node_core::testing::{
@@ -13,6 +12,7 @@ use tally_node_core::testing::{
 use tally_node_store::damage::{Cause, Failure};
 use tally_node_store::{Store, StoreConfig};
 use tally_primitives::units::{Height, Timestamp};
+use tally_rpc::events::Event;
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};

@@ -1,7 +1,7 @@
 //! What every lab has: an experiment, a table that compares it with the theory, and a plot.
 
 use serde::Serialize;
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 pub(crate) use crate::statistics::mean_of;
 pub use crate::statistics::{Comparison, Estimate, RULE, Share, Uncertain, all_allow};

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tally_consensus::deployment::DeploymentStatus;
 use tally_node_core::chain::Chain;
-use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::node::peers::peer::Direction;
 use tally_primitives::address::Address;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tally_rpc::chain::DeploymentInfo;
+use tally_rpc::events::Event as NodeEvent;
 use tally_sim::network::address::address_of;
 use tally_sim::play::{Person, Play};
 use tally_sim::world::news::{Item, News, What};

@@ -1,6 +1,6 @@
 //! Damage on the line. The receiver's decoder rejects the frame, and its node closes the connection.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::network::packet::Packet;
 

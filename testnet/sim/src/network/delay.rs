@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_wire::Message;
 
 use crate::events::VirtualTime;

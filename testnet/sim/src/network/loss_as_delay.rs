@@ -1,6 +1,6 @@
 //! Packet loss. It delays a message and never drops one.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::network::bandwidth::SEGMENT_BYTES;
 

@@ -1,6 +1,6 @@
 //! What travels on a connection: messages as they are, or encoded frames in pieces.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_wire::{Message, encode_frame};
 
 use crate::events::short;

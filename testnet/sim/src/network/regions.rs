@@ -5,7 +5,7 @@
 //! Development on the Bitcoin Network" (IEEE ISCC 2020), as the simulator SimBlock (Aoki and others 2019) has them.
 //! Like SimBlock we use the latencies one way.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::events::draw_by_share;
 use crate::network::bandwidth::Bandwidth;

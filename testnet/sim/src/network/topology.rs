@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {

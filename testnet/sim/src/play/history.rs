@@ -5,13 +5,13 @@ use std::sync::Arc;
 use tally_consensus::header::{MEDIAN_TIME_SPAN, VERSION_TOP_BITS, median_time_past};
 use tally_consensus::subsidy::subsidy;
 use tally_node_core::chain::Chain;
-use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::deployment::{Deployment, RuleChange};
 use tally_primitives::hash::{LockHash, MerkleRoot};
 use tally_primitives::params::{Allocation, Params};
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
 

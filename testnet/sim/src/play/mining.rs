@@ -10,9 +10,9 @@
 
 use serde_json::json;
 use tally_node_core::chain::Chain;
-use tally_node_core::input::Random;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Target;
+use tally_primitives::random::Random;
 use tally_testnet_core::refusal::Refusal;
 
 use crate::play::history::doublings;

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use tally_node_core::input::Random;
 use tally_node_core::mempool::Accepted;
 use tally_node_core::testing;
 use tally_primitives::hash::LockHash;
 use tally_primitives::keys::SecretKey;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_testnet_core::coins::{Coin, Maturity};

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology;

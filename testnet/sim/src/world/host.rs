@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::{ChangeSet, StoreError};
-use tally_node_core::input::Random;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::PING_INTERVAL_MS;
 use tally_node_core::node::{Node, NodeConfig};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
 use crate::events::{HostClock, VirtualTime};

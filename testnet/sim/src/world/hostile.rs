@@ -4,12 +4,12 @@
 
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::mining::BlockTemplate;
 use tally_node_core::testing;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{BlockHash, MerkleRoot, Txid, Wtxid};
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Timestamp};
 use tally_wire::{AddressRecord, InventoryItem, Message, Services};

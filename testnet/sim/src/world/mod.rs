@@ -61,11 +61,11 @@ mod workload;
 
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::node::Node;
 use tally_node_core::testing;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Timestamp;
 

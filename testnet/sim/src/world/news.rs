@@ -2,9 +2,9 @@
 //! and calls to act.
 
 use tally_consensus::error::RuleId;
-use tally_node_core::event::Event as NodeEvent;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
+use tally_rpc::events::Event as NodeEvent;
 use tally_wire::Message;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,12 +4,12 @@
 use std::collections::VecDeque;
 
 use tally_consensus::error::RuleId;
-use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::mempool::MempoolError;
 use tally_node_core::node::Node;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Timestamp;
+use tally_rpc::events::Event as NodeEvent;
 use tally_wire::Message;
 
 use crate::events::VirtualTime;

@@ -3,11 +3,11 @@
 
 use std::net::SocketAddr;
 
-use tally_node_core::event::Event as NodeEvent;
 use tally_node_core::node::Output;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
 use tally_node_core::node::peers::peer::PeerId;
 use tally_primitives::encode;
+use tally_rpc::events::Event as NodeEvent;
 use tally_wire::Message;
 
 use crate::network::address::host_at;

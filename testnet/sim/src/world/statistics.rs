@@ -1,9 +1,9 @@
 //! What a world counts and records for labs and checkers.
 
-use tally_node_core::event::Event as NodeEvent;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::Transaction;
+use tally_rpc::events::Event as NodeEvent;
 use tally_wire::{Message, MessageKind};
 
 use crate::events::VirtualTime;

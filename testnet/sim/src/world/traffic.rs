@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::node::Node;
 use tally_node_core::testing;
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tally_node_core::input::Random;
 use tally_node_core::testing::params;
 use tally_node_core::testing::{self, BlockBuilder};
 use tally_primitives::block::Header;
 use tally_primitives::hash::{BlockHash, Txid, Wtxid};
+use tally_primitives::random::Random;
 use tally_primitives::units::Height;
 use tally_wire::{AddressRecord, InventoryItem, Message, MessageKind, Services};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_node_core::testing::params;
 use tally_primitives::block::Header;
 use tally_primitives::hash::{LockHash, Txid, Wtxid};
+use tally_primitives::random::Random;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{Input, OutPoint};
 use tally_primitives::units::Height;

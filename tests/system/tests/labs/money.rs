@@ -4,7 +4,7 @@
 use tally_labs::simulated::accounts::{self, AccountsLab};
 use tally_labs::simulated::ledgers::{Accounts, Coins, Dependencies, LedgerError, Payment, keys, payments};
 use tally_labs::simulated::utxo::{self, Utxo};
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use super::run_lab;
 

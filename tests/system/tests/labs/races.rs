@@ -3,7 +3,7 @@
 use tally_labs::simulated::double_spend::{DoubleSpend, nakamoto};
 use tally_labs::simulated::selfish::{Selfish, best_revenue, threshold};
 use tally_labs::statistics::{Share, Uncertain};
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_testnet_core::attack::formula::{Race, Rule, revenue, usual_hits};
 
 use super::run_lab;

@@ -1,6 +1,6 @@
 //! A world is a function of its settings and of what the user did.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};
 
 use super::{act, payment, play, small, wait};

@@ -1,6 +1,6 @@
 //! Links: text that survives every program, and says what is wrong with it.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_primitives::units::Amount;
 use tally_sim::play::story::MAX_LINK_LENGTH;
 use tally_sim::play::{Action, Delay, Play, Settings, Story};

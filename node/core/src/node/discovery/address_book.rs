@@ -21,16 +21,17 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, sha256};
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
+use tally_wire::groups::{AddressGroups, Group, Scope, canonical, is_dialable, scope};
 use tally_wire::onion::{OnionAddress, OnionRecord};
 use tally_wire::peer_address::Target;
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Services};
 
-use crate::input::{Random, SavedError, WallClock, decode_saved, encode_saved, first_u64};
+use crate::input::{SavedError, WallClock, decode_saved, encode_saved, first_u64};
 use crate::node::discovery::buckets::{
-    AddressGroups, BUCKET_PLACES, BucketPlace, EclipseDefences, Group, Purpose, Scope, Secret, Table, address_bytes,
-    canonical, is_dialable, scope,
+    BUCKET_PLACES, BucketPlace, EclipseDefences, Purpose, Secret, Table, address_bytes,
 };
 use crate::node::limits::{
     ADDRESS_DOUBTFUL_SECONDS, ADDRESS_HORIZON_SECONDS, CONTEST_PATIENCE_SECONDS, CONTEST_SUCCESS_SECONDS,

@@ -5,12 +5,11 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::sha256;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
-use crate::input::{Random, first_u64};
+use crate::input::first_u64;
 use crate::node::peers::peer::PeerId;
-
-pub use tally_wire::groups::{AddressGroups, Group, Scope, canonical, is_dialable, scope};
 
 /// What makes an *eclipse* expensive, in which an attacker becomes all of a node's peers. Each defence can be turned
 /// off, **in the laboratory only**, to see what it is for.

@@ -22,16 +22,18 @@ use std::sync::Arc;
 
 use tally_primitives::hash::{BlockHash, sha256};
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
-use tally_wire::limits::MAX_ADDRESSES;
+use tally_wire::groups::{Scope, canonical, is_dialable, scope};
+use tally_wire::limits::{MAX_ADDRESSES, RateLimit};
 use tally_wire::onion::{OnionAddress, OnionRecord};
 use tally_wire::peer_address::{PeerAddress, Target};
 use tally_wire::stand_in::{is_stand_in, stand_in};
 use tally_wire::{AddressRecord, Message, Services};
 
-use crate::input::{Random, RateLimit, Recent, WallClock, first_u64};
+use crate::input::{Recent, WallClock, first_u64};
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
-use crate::node::discovery::buckets::{Purpose, Scope, Secret, address_bytes, canonical, is_dialable, scope};
+use crate::node::discovery::buckets::{Purpose, Secret, address_bytes};
 use crate::node::discovery::outbound::{Calls, FindingConfig, TipAge};
 use crate::node::limits::{
     ADDRESS_ANSWER_MS, ADDRESS_ANSWER_PERCENT, ADDRESS_BUCKET, ADDRESS_PENALTY_SECONDS, ADDRESS_REFILL_MS,

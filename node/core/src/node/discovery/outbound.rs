@@ -9,15 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_wire::Services;
+use tally_wire::groups::{AddressGroups, Group, canonical};
 use tally_wire::peer_address::Target;
 use tally_wire::stand_in::is_stand_in;
 
-use crate::input::Random;
 use crate::node::discovery::Discovery;
 use crate::node::discovery::address_book::SavedBook;
-use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Secret, canonical};
+use crate::node::discovery::buckets::{EclipseDefences, Secret};
 use crate::node::limits::{
     BLOCK_ONLY_PEERS, CALL_PACE_MS, FEELER_MEAN_MS, MAX_ANCHORS, MAX_INBOUND_PER_GROUP, MAX_SEARCH_PAUSE_MS,
     MIN_SEARCH_PAUSE_MS, MIN_STALE_TIP_MS, OUTBOUND_PEERS, SAVE_ANCHORS_MS, SAVE_BOOK_MS, STALE_TIP_SPACINGS,

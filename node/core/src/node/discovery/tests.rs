@@ -1,11 +1,12 @@
 use std::net::SocketAddr;
 
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
+use tally_wire::groups::{AddressGroups, Scope};
 use tally_wire::{AddressRecord, Services};
 
-use crate::input::Random;
 use crate::node::discovery::address_book::{AddressBook, AddressSource};
-use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Scope, Secret};
+use crate::node::discovery::buckets::{EclipseDefences, Secret};
 use crate::node::discovery::outbound::FindingConfig;
 use crate::node::discovery::{AddressAnswers, PeerAddresses, Seeds};
 use crate::node::limits::{ADDRESS_ANSWER_MS, OWN_ADDRESS_MS, SEED_PATIENCE_MS};

@@ -1,8 +1,9 @@
 use std::net::IpAddr;
 
 use tally_primitives::units::Timestamp;
+use tally_wire::groups::Group;
 
-use crate::node::discovery::buckets::{Group, Secret};
+use crate::node::discovery::buckets::Secret;
 use crate::node::discovery::outbound::FindingConfig;
 use crate::node::inbound::{EvictionCandidate, InboundPeers, find_victim, find_victim_for};
 use crate::node::limits::{CALLS_AT_ONCE, MAX_CALLERS, MAX_INBOUND_PEERS};

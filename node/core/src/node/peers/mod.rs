@@ -19,10 +19,11 @@ use std::net::{IpAddr, SocketAddr};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::printable::one_line;
 use tally_primitives::units::Timestamp;
+use tally_wire::limits::RateLimit;
 use tally_wire::peer_address::Target;
 use tally_wire::{MessageKind, Services, Version};
 
-use crate::input::{RateLimit, WallClock};
+use crate::input::WallClock;
 use crate::node::limits::MAX_UNKNOWN_FRAMES_PER_MINUTE;
 use crate::node::peers::bans::BanTarget;
 use crate::node::peers::connection::{DisconnectReason, Violation};

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_wire::peer_address::Target;
 
-use crate::input::Random;
 use crate::node::limits::{MAX_MANUAL_PEERS, MAX_REDIAL_MS, MIN_REDIAL_MS, STABLE_CONNECTION_MS, dial_timeout_ms};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

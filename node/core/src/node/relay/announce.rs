@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 
 use tally_primitives::hash::Wtxid;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_wire::{InventoryItem, Message};
 
-use crate::input::{Random, Recent, first_u64};
+use crate::input::{Recent, first_u64};
 use crate::mempool::{Entry, Mempool};
 use crate::node::limits::{KNOWN_TRANSACTIONS, MAX_ANNOUNCEMENT_QUEUE, MAX_INVENTORY_SENT, MAX_TRICKLE_MEANS};
 use crate::node::output::Output;

@@ -4,10 +4,10 @@
 //! node. It is sent seldom: at the start, then about every ten minutes if it has changed, sooner if it has changed
 //! much.
 
+use tally_primitives::random::Random;
 use tally_primitives::units::{FeeRate, Timestamp};
 use tally_wire::Message;
 
-use crate::input::Random;
 use crate::mempool::Mempool;
 use crate::node::limits::{FEE_FILTER_HURRY_MS, FEE_FILTER_MEAN_MS};
 use crate::node::output::Output;

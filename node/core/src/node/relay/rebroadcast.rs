@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::hash::Wtxid;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
-use crate::input::Random;
 use crate::mempool::Mempool;
 use crate::node::limits::{MAX_REBROADCAST_GAP, MAX_REBROADCASTS, REBROADCAST_ROUND_MS};
 use crate::node::relay::TransactionRelay;

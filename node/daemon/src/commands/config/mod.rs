@@ -16,7 +16,6 @@ use tally_kernels::engine::MAX_THREADS;
 use tally_node_core::chain::signatures::Verification;
 use tally_node_core::mempool::RelayPolicy;
 use tally_node_core::node::NodeConfig;
-use tally_node_core::node::discovery::buckets::is_dialable;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::{
     BLOCK_ONLY_PEERS, DEFAULT_TRICKLE_MEAN_MS, MAX_INBOUND_PEERS, MAX_INBOUND_PER_GROUP, OUTBOUND_PEERS,
@@ -37,6 +36,7 @@ use tally_process::{lines, node_settings};
 use tally_rpc::stratum;
 use tally_tls::certificate::CertificateFiles;
 use tally_web::site::SiteUrl;
+use tally_wire::groups::is_dialable;
 use tally_wire::peer_address::PeerAddress;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;

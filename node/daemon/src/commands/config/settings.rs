@@ -15,7 +15,6 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde::Deserialize;
 use serde::de::value::Error as ValueError;
 use serde::de::{DeserializeOwned, IntoDeserializer};
-use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_node_store::index::engine::Engine;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::human::HashRate;
@@ -25,6 +24,7 @@ use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
 use tally_process::proxy::ProxyAddress;
 use tally_process::server::ServerAddress;
+use tally_wire::groups::AddressGroups;
 use tally_wire::peer_address::PeerAddress;
 
 use crate::network::AcceptPlaintext;

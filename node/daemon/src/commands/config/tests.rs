@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use tally_node_core::chain::signatures::Verification;
-use tally_node_core::node::discovery::buckets::AddressGroups;
 use tally_primitives::params::Params;
 use tally_testing::isolated;
+use tally_wire::groups::AddressGroups;
 use tally_wire::peer_address::PeerAddress;
 use tempfile::TempDir;
 

@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use serde_json::Value;
 use tally_node_core::chain::Chain;
 use tally_node_core::node::NodeConfig;
-use tally_node_core::node::limits::PROTOCOL_VERSION;
 use tally_node_core::node::peers::bans::{Ban, BanError, BanTarget};
 use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo as CorePeer, Role};
@@ -21,6 +20,7 @@ use tally_rpc::error::{
 use tally_rpc::methods::{self, MAX_CLOCK_AHEAD_SECONDS};
 use tally_rpc::network::{BannedPeer, ConnectionType, LocalAddress, NetworkInfo, PeerInfo};
 use tally_wire::peer_address::{PeerAddress, Target};
+use tally_wire::version::PROTOCOL_VERSION;
 
 use super::json_of;
 use crate::driver::Core;

@@ -18,7 +18,7 @@
 //! without. The balances must agree after every block, and the replays must take exactly what the formula says.
 //! Measured: the share of payments that wait.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, all_allow, mean_of};
 use crate::simulated::ledgers::{Accounts, COIN_VALUE, Coins, Dependencies, Payment, keys, payments};

@@ -20,10 +20,10 @@
 
 use std::collections::BTreeMap;
 
-use tally_node_core::input::Random;
 use tally_node_core::testing::{self, TestChain};
 use tally_primitives::encode;
 use tally_primitives::hash::sha256d;
+use tally_primitives::random::Random;
 use tally_sim::network::{Network, all_linked};
 use tally_sim::world::{Miner, World, WorldConfig};
 use tally_wire::{Decoder, Message, encode_frame};

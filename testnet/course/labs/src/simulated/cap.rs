@@ -19,8 +19,8 @@
 
 use core::cmp::Ordering;
 
-use tally_node_core::input::Random;
 use tally_node_core::testing;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_sim::world::World;
 

@@ -27,7 +27,7 @@
 //! Experiment: real nodes that crash and start again beside three that always run. Measured: the share of time in step,
 //! and whether c is what the theory assumes.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_sim::events::VirtualTime;
 use tally_sim::network::Network;
 use tally_sim::world::{Death, Event, Miner, World, WorldConfig};

@@ -6,7 +6,7 @@
 //! Experiment: the race as a walk. `testnet attack` runs it with real nodes. Measured: the share of races that the
 //! attacker wins.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_testnet_core::attack::formula::Race;
 
 use crate::lab::{About, Axis, Figures, Lab, Row, Run, Series, Share, Uncertain, happens};

@@ -20,7 +20,6 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use tally_node_core::chain::store::memory::MemoryStore;
-use tally_node_core::input::Random;
 use tally_node_core::node::discovery::buckets::EclipseDefences;
 use tally_node_core::node::discovery::outbound::FindingConfig;
 use tally_node_core::node::limits::{CALL_PACE_MS, OUTBOUND_PEERS};
@@ -28,6 +27,7 @@ use tally_node_core::node::peers::peer::{Direction, PeerId};
 use tally_node_core::node::{Node, NodeConfig, Output};
 use tally_node_core::testing;
 use tally_primitives::pow::Work;
+use tally_primitives::random::Random;
 use tally_primitives::units::{Height, Timestamp};
 use tally_wire::{Message, Services, Version};
 

@@ -18,13 +18,13 @@
 
 use std::sync::Arc;
 
-use tally_node_core::input::Random;
 use tally_node_core::mempool::{Mempool, MempoolError, RelayPolicy};
 use tally_node_core::mining::{BlockTemplate, RESERVED_SIZE};
 use tally_node_core::testing::{self, TestChain};
 use tally_primitives::block::MAX_BLOCK_SIZE;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 

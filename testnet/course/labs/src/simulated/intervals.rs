@@ -16,7 +16,7 @@
 
 use std::collections::BTreeMap;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::lab::{About, Axis, Estimate, Figures, Lab, Point, Row, Run, Series, Uncertain, all_allow};
 

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use tally_node_core::chain::ChainError;
-use tally_node_core::input::Random;
 use tally_node_core::testing::{self, TestChain};
 use tally_primitives::hash::{SigHash, sha256d};
 use tally_primitives::keys::{PublicKey, SecretKey, Signature};
+use tally_primitives::random::Random;
 use tally_primitives::transaction::{OutPoint, Output, Transaction};
 use tally_primitives::units::Amount;
 

@@ -33,8 +33,8 @@
 
 use std::collections::VecDeque;
 
-use tally_node_core::input::Random;
 use tally_primitives::block::MAX_BLOCK_SIZE;
+use tally_primitives::random::Random;
 use tally_wire::frame::MAX_PIECE_BYTES;
 
 use crate::lab::{

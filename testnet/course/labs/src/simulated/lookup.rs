@@ -26,7 +26,7 @@ use std::net::SocketAddr;
 use tally_meet::limits::{BUCKET_SIZE, CLOSEST_MEETING_POINTS, MAX_PER_GROUP};
 use tally_meet::lookup::Lookup;
 use tally_meet::table::{Contact, Id, Table};
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_wire::groups::{AddressGroups, Scope};
 
 use crate::lab::{

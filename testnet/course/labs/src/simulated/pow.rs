@@ -10,11 +10,11 @@
 //! needs.
 
 use tally_consensus::header::{VERSION_TOP_BITS, check_header_alone};
-use tally_node_core::input::Random;
 use tally_primitives::block::Header;
 use tally_primitives::hash::MerkleRoot;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Target;
+use tally_primitives::random::Random;
 use tally_sim::events::random_hash;
 
 use crate::lab::{

@@ -28,9 +28,9 @@
 //! expected times, so that it can be compared with the formulas to a few parts in a thousand.
 
 use tally_consensus::difficulty::{ANCHOR_HEIGHT, next_bits};
-use tally_node_core::input::Random;
 use tally_primitives::params::Params;
 use tally_primitives::pow::CompactTarget;
+use tally_primitives::random::Random;
 use tally_primitives::units::Height;
 
 use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Uncertain, whole};

@@ -25,7 +25,7 @@
 //! its chain, everything begins again, so a policy's share is that of one such round, A / (A + H). Let that share be ρ.
 //! A policy that gets more of (1 − ρ) A − ρ H has a larger share. When there is none, ρ is the best.
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_testnet_core::attack::formula::revenue;
 
 use crate::lab::{About, Axis, Estimate, Figures, Lab, RULE, Row, Run, Series, Uncertain, happens};

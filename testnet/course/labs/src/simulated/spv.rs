@@ -17,13 +17,13 @@
 //! bytes of proofs, and forgeries accepted.
 
 use tally_consensus::transaction::check_transaction;
-use tally_node_core::input::Random;
 use tally_node_core::testing;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::encode::{decode, encode, encoded_size};
 use tally_primitives::hash::{MerkleRoot, Txid, Wtxid};
 use tally_primitives::merkle::{self, MerkleProof};
 use tally_primitives::params::Params;
+use tally_primitives::random::Random;
 use tally_primitives::spending::{SpendingPolicy, Witness};
 use tally_primitives::transaction::{CURRENT_VERSION, Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};

@@ -22,7 +22,7 @@
 
 use std::collections::BTreeSet;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::lab::{About, Axis, Estimate, Figures, Lab, Row, Run, Series, Share, Uncertain, happens, mean_of};
 use crate::simulated::partition::{HOSTS, Side, Sides};

@@ -3,7 +3,7 @@
 //! The network drops a message in two of them, both times because its connection is closed or gone:
 //! [`Transport::accept`] and [`Transport::receive`].
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 use tally_wire::{FrameError, Message};
 
 use crate::events::VirtualTime;

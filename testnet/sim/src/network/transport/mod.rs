@@ -5,7 +5,7 @@
 
 mod deliver_or_drop;
 
-use tally_node_core::input::Random;
+use tally_primitives::random::Random;
 
 use crate::events::VirtualTime;
 use crate::network::connection::{Connection, Connections, Endpoint, Side};

@@ -3,16 +3,18 @@
 use std::net::SocketAddr;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
+use tally_wire::groups::{AddressGroups, Group, Scope, is_dialable, scope};
 use tally_wire::onion::{OnionAddress, OnionRecord};
 use tally_wire::stand_in::stand_in;
 use tally_wire::{AddressRecord, Services};
 
-use crate::input::{Random, SavedError, WallClock, encode_saved};
+use crate::input::{SavedError, WallClock, encode_saved};
 use crate::node::discovery::address_book::{
     AddressBook, AddressEntry, AddressSource, FORMAT, PLAIN_FORMAT, PlainBook, SavedBook,
 };
-use crate::node::discovery::buckets::{AddressGroups, EclipseDefences, Group, Scope, Secret, is_dialable, scope};
+use crate::node::discovery::buckets::{EclipseDefences, Secret};
 
 const NOW: Timestamp = Timestamp::from_seconds(1_700_000_000);
 const GENESIS: BlockHash = BlockHash::from_bytes([7; 32]);

@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
-use crate::input::Random;
 use crate::node::peers::map::{PeerMap, Timed};
 use crate::node::peers::peer::PeerId;
 

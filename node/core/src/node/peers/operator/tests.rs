@@ -1,7 +1,7 @@
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_wire::peer_address::Target;
 
-use crate::input::Random;
 use crate::node::limits::{DIAL_TIMEOUT_MS, MAX_REDIAL_MS, MIN_REDIAL_MS, NAMED_DIAL_TIMEOUT_MS};
 use crate::node::peers::operator::{ManualPeerError, Redial};
 

@@ -1,7 +1,7 @@
 use tally_primitives::hash::{Wtxid, sha256};
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 
-use crate::input::Random;
 use crate::node::limits::MAX_INVENTORY_SENT;
 use crate::node::peers::peer::Direction;
 use crate::node::relay::announce::{Announcer, Trickle};

@@ -1,6 +1,6 @@
+use tally_primitives::random::Random;
 use tally_primitives::units::{FeeRate, Timestamp};
 
-use crate::input::Random;
 use crate::node::limits::FEE_FILTER_HURRY_MS;
 use crate::node::relay::fee_filter::{PeerFeeFilter, is_urgent, is_worth_telling, rounded};
 

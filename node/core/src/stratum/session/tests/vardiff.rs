@@ -1,9 +1,9 @@
 //! Miners of known speed on virtual time.
 
+use tally_primitives::random::Random;
 use tally_primitives::units::Timestamp;
 use tally_stratum::Difficulty;
 
-use crate::input::Random;
 use crate::stratum::limits::{MAX_DIFFICULTY, MIN_DIFFICULTY, START_DIFFICULTY};
 use crate::stratum::session::{Meter, Vardiff};
 
