@@ -1,5 +1,7 @@
 //! Runs `tally` as the only program of Tallystick on a machine.
 
+mod stored_data;
+
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
