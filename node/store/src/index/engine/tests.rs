@@ -7,6 +7,7 @@ use std::path::Path;
 use std::thread;
 
 use proptest::prelude::*;
+use tally_testing::rounds;
 use tempfile::TempDir;
 
 use super::fjall::{FjallIndex, Limits};
@@ -370,7 +371,7 @@ fn sled_waits_for_a_closing_database() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(8))]
+    #![proptest_config(ProptestConfig::with_cases(rounds(16)))]
 
     /// Every engine has the same contents as the one in memory, after any batches.
     #[test]
