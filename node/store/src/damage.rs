@@ -42,7 +42,6 @@ struct Reports {
     /// Lost records that the index does not list yet.
     unsaved: Vec<RecordId>,
     suspicion: Option<String>,
-    first_failure: Option<Failure>,
 }
 
 /// Records of the flat files.
@@ -101,68 +100,17 @@ impl DamageLog {
     }
 }
 
-/// Failures. An error reaches the driver through the core, which only tells damage from a refusal. `StoreError` belongs
-/// to a stable library, and cannot gain variants. So the log keeps the cause of the first failure.
-impl DamageLog {
-    pub(crate) fn note_failure(&self, failure: Failure) {
-        lock(&self.0).first_failure.get_or_insert(failure);
-    }
-
-    /// The failure behind the one that a caller has seen.
-    pub fn explain(&self, seen: impl Into<Failure>) -> Failure {
-        let seen = seen.into();
-        let first = lock(&self.0).first_failure.clone();
-        first.filter(|_| seen.cause != Cause::ReorgTooDeep).unwrap_or(seen)
-    }
-
-    /// After a check has found no damage, an earlier failed read explains nothing.
-    pub fn forget_failed_reads(&self) {
-        lock(&self.0).first_failure.take_if(|failure| failure.cause == Cause::Unexplained);
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
-    /// The system refused, for example because the disk is full. That says nothing about the files.
-    Refused,
-    /// A panic, or an error that damage may cause. Only reading the whole index can tell.
-    Unexplained,
-    Damaged,
-    /// A block or its undo data were damaged on their way into the index. The index is sound, and ends before them.
-    DamagedNewBlock,
-    /// A reorg needs a record that the flat files have lost. The index is sound.
-    BlockedReorg,
-    /// A better chain forks below the blocks that the store has kept.
-    ReorgTooDeep,
-}
-
+/// Why the store or its chain cannot continue.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{reason}")]
 pub struct Failure {
-    pub cause: Cause,
+    pub cause: HaltCause,
     pub reason: String,
-}
-
-impl From<HaltCause> for Cause {
-    fn from(cause: HaltCause) -> Self {
-        match cause {
-            HaltCause::Refused => Self::Refused,
-            HaltCause::Damaged => Self::Damaged,
-            HaltCause::ReorgTooDeep => Self::ReorgTooDeep,
-        }
-    }
 }
 
 impl From<ChainError> for Failure {
     fn from(error: ChainError) -> Self {
-        let cause = match error {
-            ChainError::Store(StoreError::Damaged { .. })
-            | ChainError::Inconsistent { .. }
-            | ChainError::NoLongerValid { .. } => Cause::Damaged,
-            ChainError::ReorgTooDeep { .. } => Cause::ReorgTooDeep,
-            _ => Cause::Refused,
-        };
-        Self { cause, reason: error.to_string() }
+        Self { cause: HaltCause::of(&error), reason: error.to_string() }
     }
 }
 

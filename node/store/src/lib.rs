@@ -97,7 +97,7 @@ pub use self::open::examine::Occasion;
 pub use self::open::moves::set_aside::SecondStore;
 pub use self::open::{Decision, Inspection, LockedDirectory, Opened};
 pub use self::write::schedule::DELAY;
-pub use self::write::threads::StoreWriter;
+pub use self::write::threads::{StoreWriter, thread_panicked};
 
 /// A handle to the store; all clones use the same store. Reading a block or a coin does not wait for writes.
 #[derive(Clone)]
@@ -238,6 +238,12 @@ impl Store {
     /// Reads every record of the index, and compares the UTXO set with its count, sum and hash.
     pub fn check_index(&self) -> Result<CheckReport> {
         repair::check_index(&self.parts.index)
+    }
+
+    /// Whether the index's engine has failed for an unknown reason, on any thread. Then only an index that is opened again
+    /// can prove damage.
+    pub fn is_in_doubt(&self) -> bool {
+        self.parts.index.is_in_doubt()
     }
 
     /// Reads every block and its undo data, and returns the number of these records.

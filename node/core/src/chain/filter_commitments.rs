@@ -135,7 +135,7 @@ impl Chain {
     /// A block, unless it is missing or damaged. In that case others notice it, and have it downloaded again.
     fn sound_block(&self, hash: &BlockHash) -> Result<Option<Arc<Block>>, ChainError> {
         match self.block(hash) {
-            Err(ChainError::Store(StoreError::Damaged { .. })) => Ok(None),
+            Err(ChainError::Store(StoreError::Damaged { .. } | StoreError::Unexplained { .. })) => Ok(None),
             block => block,
         }
     }

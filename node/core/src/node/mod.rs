@@ -70,7 +70,7 @@ use tally_wire::peer_address::Target;
 use tally_wire::{InventoryItem, Message, Services};
 
 use crate::chain::signatures::Verification;
-use crate::chain::store::{ChainStore, StoreError};
+use crate::chain::store::ChainStore;
 use crate::chain::{Chain, ChainError};
 use crate::input::WallClock;
 use crate::mempool::estimate::SavedEstimates;
@@ -453,14 +453,7 @@ impl Node {
     fn halt(&mut self, error: &ChainError) {
         self.chain.end_batches();
         if !std::mem::replace(&mut self.halted, true) {
-            let cause = match error {
-                ChainError::Inconsistent { .. }
-                | ChainError::NoLongerValid { .. }
-                | ChainError::Store(StoreError::Damaged { .. }) => HaltCause::Damaged,
-                ChainError::ReorgTooDeep { .. } => HaltCause::ReorgTooDeep,
-                _ => HaltCause::Refused,
-            };
-            self.output(Output::Halt { reason: error.to_string(), cause });
+            self.output(Output::Halt { reason: error.to_string(), cause: HaltCause::of(error) });
         }
     }
 }

@@ -9,7 +9,9 @@ use tally_rpc::events::Event;
 use tally_wire::peer_address::Target;
 use tally_wire::{InventoryItem, Message};
 
+use crate::chain::ChainError;
 use crate::chain::store::ChangeSet;
+use crate::chain::store::StoreError;
 use crate::chain::unknown_signals::UnknownChange;
 use crate::node::peers::connection::DisconnectReason;
 use crate::node::peers::peer::PeerId;
@@ -51,13 +53,35 @@ pub enum Output {
     },
 }
 
+/// Why a node cannot continue. The driver chooses the repair by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HaltCause {
-    /// The system refuses to read or write the store.
+    /// The system refuses to read or write the store, for example because the disk is full. That says nothing about the
+    /// files.
     Refused,
+    /// The store has failed, and only reading all of it can tell whether it is damaged.
+    Unexplained,
     Damaged,
+    /// A block or its undo data were damaged on their way into the store. The store is sound, and ends before them.
+    DamagedNewBlock,
+    /// A reorg needs a block or undo data that the store has lost. Its coins are sound.
+    BlockedReorg,
     /// The store is sound, but does not keep a block that must be disconnected.
     ReorgTooDeep,
+}
+
+impl HaltCause {
+    pub fn of(error: &ChainError) -> Self {
+        match error {
+            ChainError::Inconsistent { .. }
+            | ChainError::NoLongerValid { .. }
+            | ChainError::Store(StoreError::Damaged { .. }) => Self::Damaged,
+            ChainError::Store(StoreError::Unexplained { .. }) => Self::Unexplained,
+            ChainError::Store(StoreError::DamagedNewBlock { .. }) => Self::DamagedNewBlock,
+            ChainError::ReorgTooDeep { .. } => Self::ReorgTooDeep,
+            _ => Self::Refused,
+        }
+    }
 }
 
 /// What to request from which peer. The node sends each peer one `GetData`.

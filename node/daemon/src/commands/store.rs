@@ -11,7 +11,8 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::{ChainStore, StoreError};
-use tally_node_store::damage::{Cause, Failure};
+use tally_node_core::node::HaltCause;
+use tally_node_store::damage::Failure;
 use tally_node_store::directory::lock::{LockError, is_read_only};
 use tally_node_store::directory::permissions::act_as_owner;
 use tally_node_store::directory::{INDEX_DIRECTORY, is_node_file_name, temporary};
@@ -91,11 +92,11 @@ fn open_logged(locked: &LockedDirectory<'_>, occasion: &Occasion, bar: &Bar) -> 
 pub fn occasion_after(config: &StoreConfig, failure: &Failure) -> Result<Occasion> {
     let index = config.directory.join(INDEX_DIRECTORY);
     match failure.cause {
-        Cause::Refused => Err(refused(failure)),
-        Cause::DamagedNewBlock | Cause::ReorgTooDeep => Ok(Occasion::Start),
-        Cause::BlockedReorg => Ok(Occasion::Known(Problem::BlockedReorg(failure.reason.clone()))),
-        Cause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
-        Cause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide()? {
+        HaltCause::Refused => Err(refused(failure)),
+        HaltCause::DamagedNewBlock | HaltCause::ReorgTooDeep => Ok(Occasion::Start),
+        HaltCause::BlockedReorg => Ok(Occasion::Known(Problem::BlockedReorg(failure.reason.clone()))),
+        HaltCause::Damaged => Ok(Occasion::Known(Problem::Damaged { index, what: failure.reason.clone() })),
+        HaltCause::Unexplained => match LockedDirectory::lock(config)?.inspect(&Occasion::Doubt)?.decide()? {
             Decision::Rebuild(problem) | Decision::Stop(Irreplaceable { problem, .. }) => Ok(Occasion::Known(problem)),
             _ => Err(CommandError::failure(format!("{failure}; the index has no damage")).with_hint(NOT_DAMAGE)),
         },
@@ -109,12 +110,10 @@ pub fn connect_blocks(store: &Store, location: &Location, bar: &Bar, go_on: &dyn
     });
     bar.clear();
     outcome.map_err(|error| match error {
-        CatchUpError::Chain(ChainError::Store(error)) => match store.damage().explain(error) {
-            failure @ Failure { cause: Cause::Refused, .. } => refused(failure),
-            failure => {
-                CommandError::failure(failure).with_hint("try again; `node check` shows whether the index is sound")
-            }
-        },
+        CatchUpError::Chain(ChainError::Store(error @ StoreError::Io { .. })) => refused(error),
+        CatchUpError::Chain(ChainError::Store(error)) => {
+            CommandError::failure(error).with_hint("try again; `node check` shows whether the index is sound")
+        }
         error => CommandError::failure(error),
     })
 }
@@ -407,7 +406,7 @@ fn check(config: &StoreConfig, location: &Location, args: &CheckArgs, bar: &Bar)
                     Ok(outcome)
                 };
             }
-            Err(failure) if is_last_round && failure.cause != Cause::Refused => return Ok(failed(failure.reason)),
+            Err(failure) if is_last_round && failure.cause != HaltCause::Refused => return Ok(failed(failure.reason)),
             Err(failure) => {
                 drop(store);
                 occasion = occasion_after(config, &failure)?;
@@ -497,11 +496,11 @@ fn check_index(store: &Store, location: &Location, bar: &Bar) -> Result<SoundInd
     // A broken rule is not damage, whether the node was stopped or killed.
     let refused_block = match caught_up {
         Err(CatchUpError::Chain(ChainError::NoLongerValid { hash, .. })) => Some(hash),
-        Err(CatchUpError::Chain(error)) => return Err(store.damage().explain(error)),
+        Err(CatchUpError::Chain(error)) => return Err(error.into()),
         Ok(_) | Err(CatchUpError::Stopped) => None,
     };
 
-    let report = store.check_index().map_err(|error| store.damage().explain(error))?;
+    let report = store.check_index()?;
     Ok(SoundIndex { report, refused_block })
 }
 

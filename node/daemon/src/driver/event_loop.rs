@@ -42,7 +42,7 @@ impl EventLoop {
     pub async fn run(mut self) -> Result<(), DriverError> {
         let result = self.run_until_stopped().await;
         result.map_err(|seen| DriverError::Halted {
-            failure: self.storage.store().damage().explain(seen),
+            failure: self.storage.explain(seen),
             state: VolatileState::of(&self.core.node),
         })
     }
@@ -187,7 +187,7 @@ impl EventLoop {
                 connections.close(peer);
             }
             Output::Emit(event) => self.emit(event),
-            Output::Halt { reason, cause } => return Err(Failure { reason, cause: cause.into() }),
+            Output::Halt { reason, cause } => return Err(Failure { reason, cause }),
         }
         Ok(())
     }

@@ -3,11 +3,12 @@
 //! A damaged block or undo record is replaced while the node runs. Any other failure halts the node. The main thread
 //! then opens the store again, and if that succeeds, it starts a new node with the [`VolatileState`] of the old one.
 
+use tally_node_core::chain::store::StoreError;
 use tally_node_core::chain::{BlockedReorg, Chain, Position};
 use tally_node_core::mempool::KeptTransaction;
-use tally_node_core::node::Node;
+use tally_node_core::node::{HaltCause, Node};
 use tally_node_store::Store;
-use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::damage::Failure;
 use tally_node_store::flat::{Kind, RecordId};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::{Height, Timestamp};
@@ -24,16 +25,15 @@ pub(super) fn check_suspect_index(store: &Store) -> Result<(), Failure> {
     if !store.settle() {
         return Ok(());
     }
-    if let Err(error) = store.check_index() {
-        return match store.damage().explain(error) {
-            // The index may be sound, and the next reader reports it again.
-            Failure { cause: Cause::Refused, .. } => Ok(()),
-            failure => Err(failure),
-        };
-    }
 
-    store.damage().forget_failed_reads();
-    tracing::error!(what, "a reader found a mistake in the index, but a check of the whole index finds none");
+    match store.check_index() {
+        Ok(_) => {
+            tracing::error!(what, "a reader found a mistake in the index, but a check of the whole index finds none")
+        }
+        // The index may be sound, and the next reader reports it again.
+        Err(StoreError::Io { .. }) => {}
+        Err(error) => return Err(error.into()),
+    }
     Ok(())
 }
 
@@ -130,7 +130,7 @@ fn describe_loss(chain: &Chain, store: &Store, reorg: &BlockedReorg) -> Failure 
         "{} has lost its record of block {hash} at height {height}, which the node must disconnect to follow a better chain",
         file.display()
     );
-    Failure { cause: Cause::BlockedReorg, reason }
+    Failure { cause: HaltCause::BlockedReorg, reason }
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -4,10 +4,11 @@ use std::io;
 use std::path::PathBuf;
 
 use tally_node_core::chain::store::{ChangeSet, StoreError};
+use tally_node_core::node::HaltCause;
 use tally_node_core::node::peers::connection::{DisconnectReason, Violation};
-use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::damage::Failure;
 use tally_node_store::index::engine::NICENESS;
-use tally_node_store::{DELAY, Store, StoreWriter};
+use tally_node_store::{DELAY, Store, StoreWriter, thread_panicked};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::Params;
 use tally_process::files::{self, Readers};
@@ -59,12 +60,22 @@ impl Storage {
         if self.store.settle() { Ok(()) } else { Err(self.failure().await) }
     }
 
-    /// Waits until one of the store's threads fails. A thread that ends without an error has panicked.
+    /// Waits until one of the store's threads fails.
     pub async fn failure(&mut self) -> Failure {
-        match (&mut self.failure).await {
-            Ok(error) => error.into(),
-            Err(_) => Failure { cause: Cause::Unexplained, reason: "the store's thread has panicked".to_owned() },
+        (&mut self.failure).await.unwrap_or_else(|_| thread_panicked()).into()
+    }
+
+    /// The failure behind the one that the event loop has `seen`: another thread may have failed first.
+    pub fn explain(&mut self, seen: Failure) -> Failure {
+        if seen.cause == HaltCause::ReorgTooDeep {
+            return seen;
         }
+
+        let mut first = self.failure.try_recv().map_or(seen, Failure::from);
+        if first.cause == HaltCause::Damaged && self.store.is_in_doubt() {
+            first.cause = HaltCause::Unexplained;
+        }
+        first
     }
 
     pub fn save_addresses(&self, book: &[u8]) {

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use tally_node_core::chain::store::ChainStore;
 use tally_node_core::mempool::KeptTransaction;
-use tally_node_core::node::{Node, NodeConfig};
+use tally_node_core::node::{HaltCause, Node, NodeConfig};
 use tally_node_core::testing::{
     self, BlockBuilder, allocations, lock_of, mine_template, outputs_of, pay_on, rich_key, split,
 };
-use tally_node_store::damage::{Cause, Failure};
+use tally_node_store::damage::Failure;
 use tally_node_store::{Store, StoreConfig};
 use tally_primitives::units::{Height, Timestamp};
 use tally_rpc::events::Event;
@@ -109,7 +109,7 @@ async fn a_damaged_store_stops_the_node_for_repair() {
     });
     assert!(!outcome.await.unwrap_or(false));
     match join(driver).await {
-        Err(DriverError::Halted { failure, .. }) => assert_eq!(failure.cause, Cause::Damaged),
+        Err(DriverError::Halted { failure, .. }) => assert_eq!(failure.cause, HaltCause::Damaged),
         other => panic!("{other:?}"),
     }
     drop((handle, store));
@@ -134,7 +134,7 @@ async fn a_full_disk_stops_the_node_without_loss() {
     std::fs::rename(&blocks, &away).unwrap();
     assert!(!extend(&handle).await, "what is not stored is not acknowledged");
     match join(driver).await {
-        Err(DriverError::Halted { failure: Failure { cause: Cause::Refused, reason }, .. }) => {
+        Err(DriverError::Halted { failure: Failure { cause: HaltCause::Refused, reason }, .. }) => {
             assert!(reason.contains("blocks-"), "{reason}")
         }
         other => panic!("{other:?}"),

@@ -95,7 +95,7 @@ impl From<Stopped> for RpcError {
 
 pub(crate) fn store_error(error: StoreError) -> RpcError {
     let answer = RpcError::new(DATABASE_ERROR, error.to_string());
-    if matches!(error, StoreError::Damaged { .. }) { answer.with_data(json!({ DAMAGE: true })) } else { answer }
+    if matches!(error, StoreError::Io { .. }) { answer } else { answer.with_data(json!({ DAMAGE: true })) }
 }
 
 const DAMAGE: &str = "damage";

@@ -11,6 +11,7 @@ pub mod engine;
 pub mod records;
 
 use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use tally_node_core::chain::store::{IndexRecord, StoreError};
@@ -19,7 +20,7 @@ use tally_primitives::units::Height;
 
 use self::engine::{IndexBatch, IndexError, IndexStore, Range, Table, Visitor, Writes, end_of};
 use self::records::{Content, META_KEY, Meta, TAG_KEY_KEY, TagKey};
-use super::damage::{Cause, DamageLog, Failure, Result, hit};
+use super::damage::{DamageLog, Result, hit};
 use super::flat::{BlockFiles, Place, RecordId};
 
 /// An open index, as of its last commit.
@@ -29,14 +30,17 @@ pub(crate) struct Index {
     /// Write-locked during a commit, so that a reader of several records can see one state.
     meta: RwLock<Meta>,
     damage: Arc<DamageLog>,
+    /// Whether the engine has failed for an unknown reason since the last successful check. It may be half changed, so
+    /// later errors on any thread prove neither damage nor a refusal.
+    is_in_doubt: AtomicBool,
 }
 
 impl Index {
     pub fn new(engine: Box<dyn IndexStore>, tag_key: TagKey, meta: Meta, damage: Arc<DamageLog>) -> Self {
-        Self { engine, tag_key, meta: RwLock::new(meta), damage }
+        Self { engine, tag_key, meta: RwLock::new(meta), damage, is_in_doubt: AtomicBool::new(false) }
     }
 
-    /// Errors of calls to it are not noted in the [`DamageLog`].
+    /// Errors of calls to it do not put the index in doubt.
     pub fn engine(&self) -> &dyn IndexStore {
         self.engine.as_ref()
     }
@@ -60,11 +64,23 @@ impl Index {
         self.meta.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt.load(Ordering::Relaxed)
+    }
+
+    pub fn clear_doubt(&self) {
+        self.is_in_doubt.store(false, Ordering::Relaxed);
+    }
+
     fn engine_failed(&self, error: IndexError) -> StoreError {
-        if matches!(error, IndexError::Unexplained { .. }) {
-            self.damage.note_failure(Failure { cause: Cause::Unexplained, reason: error.to_string() });
+        match error {
+            IndexError::Unexplained { .. } => {
+                self.is_in_doubt.store(true, Ordering::Relaxed);
+                error.into()
+            }
+            IndexError::Stopped { reason } if self.is_in_doubt() => IndexError::Unexplained { reason }.into(),
+            error => error.into(),
         }
-        error.into()
     }
 }
 
@@ -165,3 +181,6 @@ impl Index {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,7 +13,7 @@ use crate::flat::Place;
 use crate::index::Index;
 use crate::index::engine::Table;
 use crate::write::schedule::DELAY;
-use crate::write::threads::StoreWriter;
+use crate::write::threads::{StoreWriter, thread_panicked};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CaughtUp {
@@ -52,14 +52,14 @@ pub fn catch_up(
 
     let mut flow = ControlFlow::Continue(());
     while flow.is_continue() && chain.activation_pending() {
-        hit("rebuild.connect")?;
-        for rejection in chain.connect_stored()?.rejected {
-            tracing::warn!(hash = %rejection.hash, error = %rejection.error, "a stored block breaks a rule");
-        }
-        hand_over(&mut chain, &writer)?;
+        let step = connect_some(&mut chain, &writer);
+
+        // A failure of the writer comes first, because it may have made the step fail.
         if let Ok(error) = failure.try_recv() {
             return Err(error.into());
         }
+        step?;
+
         flow = progress(chain.tip().height.get().into(), chain.best_header().height.get().into());
     }
 
@@ -71,11 +71,17 @@ pub fn catch_up(
     chain.flush();
     hand_over(&mut chain, &writer)?;
     if !store.settle() {
-        let panicked =
-            || StoreError::Io { action: "continue writing".to_owned(), reason: "its thread has panicked".to_owned() };
-        return Err(failure.try_recv().unwrap_or_else(|_| panicked()).into());
+        return Err(failure.try_recv().unwrap_or_else(|_| thread_panicked()).into());
     }
     if flow.is_break() { Err(CatchUpError::Stopped) } else { Ok(count_blocks(&store.parts.index, &chain)?) }
+}
+
+fn connect_some(chain: &mut Chain, writer: &StoreWriter) -> Result<(), ChainError> {
+    hit("rebuild.connect")?;
+    for rejection in chain.connect_stored()?.rejected {
+        tracing::warn!(hash = %rejection.hash, error = %rejection.error, "a stored block breaks a rule");
+    }
+    Ok(hand_over(chain, writer)?)
 }
 
 fn count_blocks(index: &Index, chain: &Chain) -> Result<CaughtUp> {

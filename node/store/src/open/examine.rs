@@ -65,7 +65,9 @@ pub fn examine(config: &StoreConfig, lock: &Arc<FileLock>, occasion: &Occasion) 
     });
 
     findings.problem = match outcome {
-        Err(OpenError::Store(StoreError::Damaged { what })) => Some(Problem::Damaged { index: path, what }),
+        Err(OpenError::Store(StoreError::Damaged { what } | StoreError::Unexplained { what })) => {
+            Some(Problem::Damaged { index: path, what })
+        }
         outcome => outcome?,
     };
     Ok(findings)
@@ -86,7 +88,7 @@ fn needs_trial(config: &StoreConfig, engine: Engine, occasion: &Occasion) -> Res
 /// One failure proves nothing: a flipped bit can make an engine panic, and so can a bug or the state of the machine.
 pub fn twice_if_damaged<T>(mut attempt: impl FnMut() -> Result<T, OpenError>) -> Result<T, OpenError> {
     match attempt() {
-        Err(OpenError::Store(StoreError::Damaged { .. })) => attempt(),
+        Err(OpenError::Store(StoreError::Damaged { .. } | StoreError::Unexplained { .. })) => attempt(),
         outcome => outcome,
     }
 }

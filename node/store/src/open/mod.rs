@@ -293,7 +293,7 @@ impl Inspection<'_> {
         let mut examined = findings.store;
         match twice_if_damaged(|| directory.resume(engine, examined.take(), loss, progress)) {
             // The conversion and the recovery read more of the index than the examination.
-            Err(OpenError::Store(StoreError::Damaged { what })) => {
+            Err(OpenError::Store(StoreError::Damaged { what } | StoreError::Unexplained { what })) => {
                 directory.open(&Occasion::Known(Problem::Damaged { index: directory.index(), what }), progress)
             }
             opened => opened,

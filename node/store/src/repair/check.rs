@@ -24,7 +24,9 @@ const PROGRESS_STEP: u64 = 1000;
 
 /// Reads every record of the index, and compares the UTXO set with its count, sum and hash.
 pub fn check_index(index: &Index) -> Result<CheckReport> {
-    check_one_state(index, check_tables)
+    let report = check_one_state(index, check_tables)?;
+    index.clear_doubt();
+    Ok(report)
 }
 
 /// Reads every coin, and compares the set with its count, sum and hash. Returns the number of coins.

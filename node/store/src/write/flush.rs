@@ -5,7 +5,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::transaction::OutPoint;
 
 use super::rows::{BlockWithUndo, Rows};
-use crate::damage::{Cause, Failure, Result, damaged};
+use crate::damage::Result;
 use crate::index::buffer::Flushing;
 use crate::index::engine::{IndexBatch, Table};
 use crate::index::records;
@@ -48,19 +48,17 @@ impl Store {
 
     /// A block that has joined the active chain or left it.
     fn read_moved_block(&self, hash: &BlockHash) -> Result<BlockWithUndo> {
-        let block = self.block_once(hash)?.ok_or_else(|| self.report_missing("body", hash))?;
+        let block = self.block_once(hash)?.ok_or_else(|| missing("body", hash))?;
 
         let undo = match block.transactions.len() {
             // A block with nothing but a coinbase spends no coins.
             1 => BlockUndo::default(),
-            _ => self.undo(hash)?.ok_or_else(|| self.report_missing("undo", hash))?,
+            _ => self.undo(hash)?.ok_or_else(|| missing("undo", hash))?,
         };
         Ok(BlockWithUndo { block, undo })
     }
+}
 
-    fn report_missing(&self, what: &str, hash: &BlockHash) -> StoreError {
-        let reason = format!("the {what} of block {hash} is damaged or missing");
-        self.damage().note_failure(Failure { cause: Cause::DamagedNewBlock, reason: reason.clone() });
-        damaged(&reason)
-    }
+fn missing(part: &str, hash: &BlockHash) -> StoreError {
+    StoreError::DamagedNewBlock { what: format!("the {part} of block {hash} is damaged or missing") }
 }

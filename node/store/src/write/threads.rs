@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::prune::Pruner;
 use super::schedule::{Answer, Backlog, FlushStep, SyncStep};
-use crate::damage::{Cause, Failure, Result};
+use crate::damage::Result;
 use crate::{Parts, Store};
 
 /// The threads that store change sets. Dropping this waits until all are stored.
@@ -81,20 +81,12 @@ impl StoreWriter {
         let failed = Arc::clone(failed);
 
         let thread = thread::Builder::new().name(name.to_owned()).spawn(move || {
-            let mut guard = FailUnlessDone { store: &store, done: false };
+            let end = ThreadEnd { store: &store, failed, outcome: Err(thread_panicked()) };
             if let Some(niceness) = niceness {
                 be_less_urgent(niceness);
             }
 
-            match work(&store) {
-                Ok(()) => guard.done = true,
-                Err(error) => {
-                    store.damage().note_failure(error.clone().into());
-                    let first = lock(&failed).take();
-                    // It fails if the driver has ended.
-                    let _ = first.map(|failed| failed.send(error));
-                }
-            }
+            end.finish(work(&store));
         })?;
 
         self.threads.push(thread);
@@ -153,18 +145,33 @@ pub(super) fn backlog(store: &Store) -> Backlog<'_> {
     Backlog { buffer: &store.parts.buffer, index: &store.parts.index, is_pruning: store.prune_target().is_some() }
 }
 
-/// Marks the store as failed if its thread ends early, so that nobody waits forever after a panic.
-struct FailUnlessDone<'a> {
-    store: &'a Store,
-    done: bool,
+/// The error of a thread of the store that has ended without a result.
+pub fn thread_panicked() -> StoreError {
+    StoreError::Unexplained { what: "the store's thread has panicked".to_owned() }
 }
 
-impl Drop for FailUnlessDone<'_> {
+/// Reports a failure when its thread ends, so that nobody waits forever, also after a panic.
+struct ThreadEnd<'a> {
+    store: &'a Store,
+    failed: FailureSender,
+    outcome: Result<()>,
+}
+
+impl ThreadEnd<'_> {
+    fn finish(mut self, outcome: Result<()>) {
+        self.outcome = outcome;
+    }
+}
+
+impl Drop for ThreadEnd<'_> {
     fn drop(&mut self) {
-        if !self.done {
-            let reason = "the store's thread has panicked".to_owned();
-            self.store.damage().note_failure(Failure { cause: Cause::Unexplained, reason });
-            self.store.parts.schedule.note_failure();
+        let Err(error) = &self.outcome else { return };
+
+        // The error goes first: a thread that finds the store failed then finds the reason too.
+        if let Some(failed) = lock(&self.failed).take() {
+            // It fails if the driver has ended.
+            let _ = failed.send(error.clone());
         }
+        self.store.parts.schedule.note_failure();
     }
 }

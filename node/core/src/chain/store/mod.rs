@@ -32,6 +32,12 @@ pub enum StoreError {
     /// A record was read, and it is not what was written.
     #[error("the store is damaged: {what}")]
     Damaged { what: String },
+    /// A panic, or an error that damage may cause. Only reading the whole store can tell.
+    #[error("{what}")]
+    Unexplained { what: String },
+    /// A block or its undo data were damaged before the store had finished storing them. All older data are sound.
+    #[error("{what}")]
+    DamagedNewBlock { what: String },
 }
 
 /// The reading half of a store. Every answer reflects all change sets that were applied, and no part of another.

@@ -159,7 +159,7 @@ async fn make_node(
                 Ok(Ok((node, replaceable)))
             }
             Err(error @ ChainError::WrongGenesis { .. }) => Err(CommandError::failure(error)),
-            Err(error) => Ok(Err(Ended::Failed(store.damage().explain(error)))),
+            Err(error) => Ok(Err(Ended::Failed(error.into()))),
         }
     })
     .await?

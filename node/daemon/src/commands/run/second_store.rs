@@ -156,7 +156,7 @@ async fn verify(
         pins: Pins::default(),
         proxy: config.proxy.clone(),
     };
-    let node = node.map_err(|error| store.damage().explain(error))?;
+    let node = node.map_err(Failure::from)?;
     let start = || Driver::start(node, store.clone(), network, Some(data_dir), Handle::current());
     let (driver, handle, _transport) = tracing::info_span!("verifying_the_snapshot")
         .in_scope(start)

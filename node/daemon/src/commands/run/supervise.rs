@@ -14,7 +14,8 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tally_node_store::damage::{Cause, Failure};
+use tally_node_core::node::HaltCause;
+use tally_node_store::damage::Failure;
 use tally_node_store::directory::KEY_FILE;
 use tally_node_store::directory::permissions::{act_as_owner, check_password_file, protect};
 use tally_node_store::open::identity::refuse_foreign_files;
@@ -185,9 +186,9 @@ async fn run_until_stopped(config: Config, bar: Bar, owner: Option<&OtherUser>) 
 
         let Ended::Failed(failure) = ended? else { return Ok(()) };
         match failure.cause {
-            Cause::Refused => return Err(refused(format!("the node cannot continue: {failure}"))),
-            Cause::ReorgTooDeep => {}
-            Cause::Damaged | Cause::DamagedNewBlock | Cause::BlockedReorg | Cause::Unexplained => {
+            HaltCause::Refused => return Err(refused(format!("the node cannot continue: {failure}"))),
+            HaltCause::ReorgTooDeep => {}
+            HaltCause::Damaged | HaltCause::DamagedNewBlock | HaltCause::BlockedReorg | HaltCause::Unexplained => {
                 repairs = if begun.elapsed() < SOUND_AFTER { repairs + 1 } else { 1 };
                 if repairs > MAX_REPAIRS {
                     return Err(damaged_too_often(repairs, &failure.reason));
@@ -331,19 +332,21 @@ async fn repair(
     stop: watch::Receiver<bool>,
 ) -> Result<Store> {
     let news = match failure.cause {
-        Cause::ReorgTooDeep => "the reorganisation is too deep for this store; syncing the older blocks first",
-        Cause::DamagedNewBlock => "a new block is damaged; the node continues below it",
-        Cause::Damaged | Cause::BlockedReorg => {
+        HaltCause::ReorgTooDeep => "the reorganisation is too deep for this store; syncing the older blocks first",
+        HaltCause::DamagedNewBlock => "a new block is damaged; the node continues below it",
+        HaltCause::Damaged | HaltCause::BlockedReorg => {
             "the store is damaged; rebuilding the index if the block files are complete"
         }
-        Cause::Unexplained | Cause::Refused => "the store has failed; reading its whole index to look for damage",
+        HaltCause::Unexplained | HaltCause::Refused => {
+            "the store has failed; reading its whole index to look for damage"
+        }
     };
     tracing::warn!(reason = failure.reason, "{news}");
     wait_until_closed(old).await?;
 
     let config = process.config.location.store.clone();
     let occasion = blocking(move || {
-        if failure.cause == Cause::ReorgTooDeep {
+        if failure.cause == HaltCause::ReorgTooDeep {
             second_store::give_up_first(&config)?;
         }
         occasion_after(&config, &failure)

@@ -53,11 +53,10 @@ impl IndexError {
 impl From<IndexError> for StoreError {
     fn from(error: IndexError) -> Self {
         match error {
-            // Readers report only damage to the driver, and it must hear of an unexplained failure too.
-            IndexError::Engine { .. }
-            | IndexError::MissingFile(_)
-            | IndexError::DamagedFile(_)
-            | IndexError::Unexplained { .. } => Self::Damaged { what: error.to_string() },
+            IndexError::Engine { .. } | IndexError::MissingFile(_) | IndexError::DamagedFile(_) => {
+                Self::Damaged { what: error.to_string() }
+            }
+            IndexError::Unexplained { .. } => Self::Unexplained { what: error.to_string() },
             IndexError::Io { action, path, source } => {
                 Self::Io { action: format!("finish {action} {}", path.display()), reason: source.to_string() }
             }

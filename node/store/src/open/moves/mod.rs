@@ -1,7 +1,7 @@
 //! Three changes that move many files, and so cannot be one atomic rename.
 //!
 //! Each writes its state into the name of a directory. After a kill, the next start finds that name and finishes the
-//! change. Released versions leave these names too, so they are part of the data directory's format.
+//! change. Earlier versions leave these names too, so they are part of the data directory's format.
 //!
 //! | module | what it does | its state on disk |
 //! |---|---|---|
