@@ -15,7 +15,7 @@ use tally_primitives::sync::lock;
 use super::flat::{Kind, RecordId};
 use crate::system::failpoint;
 
-pub type Result<T, E = StoreError> = std::result::Result<T, E>;
+pub(crate) type Result<T, E = StoreError> = std::result::Result<T, E>;
 
 /// The error for stored data that contradict each other.
 pub(crate) fn damaged(what: &str) -> StoreError {

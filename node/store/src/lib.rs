@@ -60,7 +60,7 @@ pub mod read;
 pub mod repair;
 pub mod snapshot;
 pub mod system;
-pub mod write;
+mod write;
 
 use std::io;
 use std::path::Path;

@@ -63,7 +63,7 @@ pub fn lock_directory(directory: &Path) -> Result<FileLock, LockError> {
 
 /// Takes a shared lock in a read-only directory, if it has a lock file. No node can use the directory while the lock is
 /// held.
-pub fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
+pub(crate) fn share_lock(directory: &Path) -> Result<Option<FileLock>, LockError> {
     let Ok(file) = File::open(directory.join(LOCK_FILE)) else {
         return Ok(None);
     };

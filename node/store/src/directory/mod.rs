@@ -11,12 +11,12 @@
 //! | [`temporary`] | directories for temporary copies |
 
 pub mod lock;
-pub mod names;
-pub mod ownership;
+pub(crate) mod names;
+pub(crate) mod ownership;
 pub mod permissions;
 mod recognise;
 pub mod temporary;
-pub mod tree;
+pub(crate) mod tree;
 
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::node_file::NODE_FILE;
@@ -27,9 +27,9 @@ pub const INDEX_DIRECTORY: &str = "index";
 /// The flat files of blocks and undo data.
 pub const BLOCKS_DIRECTORY: &str = "blocks";
 /// Has the hash of the genesis block: to which chain the directory belongs.
-pub const GENESIS_FILE: &str = "genesis";
+pub(crate) const GENESIS_FILE: &str = "genesis";
 /// Marks the index as unusable, with the reason. It exists while a rebuild deletes the old index.
-pub const REBUILD_FILE: &str = "rebuild-index";
+pub(crate) const REBUILD_FILE: &str = "rebuild-index";
 
 /// The deployments by which the last run has judged blocks.
 pub const RULES_FILE: &str = "rules.json";
@@ -38,10 +38,10 @@ pub const RULES_FILE: &str = "rules.json";
 pub const SECOND_DIRECTORY: &str = "verify";
 
 /// Directory of old stores that the node has given up.
-pub const SET_ASIDE_DIRECTORY: &str = "set-aside";
+pub(crate) const SET_ASIDE_DIRECTORY: &str = "set-aside";
 
 /// Directory of the compact filters.
-pub const FILTERS_DIRECTORY: &str = "filters";
+pub(crate) const FILTERS_DIRECTORY: &str = "filters";
 
 /// The file of the private key: 64 hexadecimal digits, and a checksum in the next line.
 pub const KEY_FILE: &str = "node.key";

@@ -46,7 +46,7 @@ impl Kind {
     }
 
     /// The first part of the file names.
-    pub const fn stem(self) -> &'static str {
+    pub(crate) const fn stem(self) -> &'static str {
         match self {
             Self::Block => "blocks",
             Self::Undo => "undo",
@@ -58,7 +58,7 @@ impl Kind {
         format!("{}-{number:05}.dat", self.stem())
     }
 
-    pub fn number_of(self, file_name: &str) -> Option<u32> {
+    pub(crate) fn number_of(self, file_name: &str) -> Option<u32> {
         let number = file_name.strip_prefix(self.stem())?.strip_prefix('-')?.strip_suffix(".dat")?.parse().ok()?;
         (self.file_name(number) == file_name).then_some(number)
     }
@@ -97,7 +97,7 @@ impl Engine {
     }
 
     /// Whether the engine takes an entry of this name for its own when it lists the index, or fails on it.
-    pub fn parses_name(self, name: &OsStr) -> bool {
+    pub(crate) fn parses_name(self, name: &OsStr) -> bool {
         match self {
             Self::Fjall => name.to_str().is_none_or(|name| name.to_ascii_lowercase().ends_with(".jnl")),
             Self::Sled => name.as_encoded_bytes().starts_with(b"snap."),

@@ -47,12 +47,12 @@ fn has_sign_of_sled(directory: &Path) -> bool {
 
 impl Engine {
     /// Whether `directory` has content that only this engine writes.
-    pub fn is_proven_in(self, directory: &Path) -> bool {
+    pub(crate) fn is_proven_in(self, directory: &Path) -> bool {
         self.signature().is_in(directory) || (self == Self::Fjall && has_keyspace(directory))
     }
 
     /// Whether `directory` looks like an index of this engine whose signature is damaged.
-    pub fn is_likely_in(self, directory: &Path) -> bool {
+    pub(crate) fn is_likely_in(self, directory: &Path) -> bool {
         let has = |name: &str| Maker::Engine(self).has_made(&directory.join(name));
         match self {
             Self::Fjall => has(fjall::KEYSPACES) && has("version"),
@@ -62,7 +62,7 @@ impl Engine {
     }
 
     /// `None` also if several engines are proven: one of the databases may be another program's.
-    pub fn proven_in(directory: &Path) -> Option<Self> {
+    pub(crate) fn proven_in(directory: &Path) -> Option<Self> {
         let proven: Vec<Self> = Self::ALL.into_iter().filter(|engine| engine.is_proven_in(directory)).collect();
         match proven[..] {
             [only] => Some(only),
@@ -78,7 +78,7 @@ impl Engine {
     }
 
     /// The engine in a directory that the node has made for itself, where any of its files is enough.
-    pub fn of_own_directory(directory: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn of_own_directory(directory: &Path) -> io::Result<Option<Self>> {
         for engine in Self::found_in(directory).into_iter().chain(Self::ALL) {
             if !engine.entries_in(directory)?.is_empty() {
                 return Ok(Some(engine));
@@ -87,7 +87,7 @@ impl Engine {
         Ok(None)
     }
 
-    pub fn entries_in(self, directory: &Path) -> io::Result<Vec<PathBuf>> {
+    pub(crate) fn entries_in(self, directory: &Path) -> io::Result<Vec<PathBuf>> {
         Maker::Engine(self).entries_in(directory)
     }
 }

@@ -13,7 +13,7 @@
 //! | [`filters`] | the files of compact filters, for light wallets |
 
 pub mod filters;
-pub mod search;
+pub(crate) mod search;
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -42,11 +42,11 @@ type Result<T, E = FlatError> = std::result::Result<T, E>;
 const START_SIZE: usize = 4 + 4 + 32;
 
 /// Bytes before the payload: the start, and a crc32c over start and payload.
-pub const RECORD_HEADER_SIZE: usize = START_SIZE + 4;
+pub(crate) const RECORD_HEADER_SIZE: usize = START_SIZE + 4;
 
 /// The longest payload of a record, in bytes. A block has at most 1 MB, and its undo data even less. A longer length is
 /// damage, and no memory is allocated for it.
-pub const MAX_PAYLOAD_SIZE: usize = 4 * 1024 * 1024;
+pub(crate) const MAX_PAYLOAD_SIZE: usize = 4 * 1024 * 1024;
 
 fn checksum(start: &[u8], payload: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(start), payload)
@@ -328,7 +328,7 @@ impl FlatFiles {
         Ok(bytes)
     }
 
-    pub fn delete_all(&self) -> Result<()> {
+    pub(crate) fn delete_all(&self) -> Result<()> {
         let numbers = self.numbers()?;
         let mut state = lock(&self.state);
         state.files = OpenFiles::default();
@@ -344,7 +344,7 @@ impl FlatFiles {
 
     /// Renames the files, so that their numbers begin at `first` and have no gaps. Each step keeps their order, so the
     /// next call can finish an interrupted one.
-    pub fn renumber_from(&self, first: u32) -> Result<()> {
+    pub(crate) fn renumber_from(&self, first: u32) -> Result<()> {
         let changes: Vec<(u32, u32)> = self.numbers()?.into_iter().zip(first..).collect();
 
         // In this order each new name is free.
@@ -440,7 +440,7 @@ impl OpenFiles {
 }
 
 #[derive(Debug)]
-pub struct Found {
+pub(crate) struct Found {
     pub hash: BlockHash,
     pub place: Place,
     pub payload: Vec<u8>,

@@ -33,7 +33,7 @@ impl FlatFiles {
     ///
     /// The records are durable before `visit` sees them, so an index may refer to them at once. `visit` may stop the
     /// search with an error. Then nothing is removed.
-    pub fn recover<E: From<FlatError>>(
+    pub(crate) fn recover<E: From<FlatError>>(
         &self,
         from: Position,
         mut visit: impl FnMut(Found) -> Result<(), E>,
@@ -86,7 +86,7 @@ impl FlatFiles {
     }
 
     /// Visits the good records of one file, until `visit` returns `Break`.
-    pub fn walk(&self, number: u32, mut visit: impl FnMut(Found) -> ControlFlow<()>) -> Result<ControlFlow<()>> {
+    pub(crate) fn walk(&self, number: u32, mut visit: impl FnMut(Found) -> ControlFlow<()>) -> Result<ControlFlow<()>> {
         // The error `None` is the visitor's `Break`.
         let mut visit = |found| visit(found).continue_value().ok_or(None::<FlatError>);
         match self.scan_file(number, 0, &mut ScanReport::default(), &mut visit) {
@@ -110,7 +110,7 @@ impl FlatFiles {
         Ok(self.record_at(&file, 0, 0)?.map(|found| found.hash))
     }
 
-    pub fn reaches(&self, end: Position) -> Result<bool> {
+    pub(crate) fn reaches(&self, end: Position) -> Result<bool> {
         Ok(end.offset == 0 || self.length_of(end.file)? >= end.offset)
     }
 

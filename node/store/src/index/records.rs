@@ -32,7 +32,7 @@ pub const META_KEY: &[u8] = b"meta";
 pub const TAG_KEY_KEY: &[u8] = b"tags";
 
 /// The keys of lost records in [`Table::Meta`] have this prefix before their key in [`Table::Places`].
-pub const LOST_PREFIX: &[u8] = b"lost";
+pub(crate) const LOST_PREFIX: &[u8] = b"lost";
 
 const CHECKSUM_SIZE: usize = 4;
 
@@ -179,7 +179,7 @@ impl<T: Serialize + DeserializeOwned> Content for T {
 }
 
 /// The first field of [`Meta`]. It is read before the others, which a newer program may have changed.
-pub struct Version(pub u32);
+pub(crate) struct Version(pub u32);
 
 impl Content for Version {
     fn append_to(&self, bytes: &mut Vec<u8>) {
@@ -260,7 +260,7 @@ pub fn outpoint_of(key: &[u8]) -> Option<OutPoint> {
 }
 
 /// Key of [`Table::Places`].
-pub fn place_key(record: RecordId) -> Vec<u8> {
+pub(crate) fn place_key(record: RecordId) -> Vec<u8> {
     let mut key = vec![match record.kind {
         Kind::Block => b'b',
         Kind::Undo => b'u',
@@ -269,23 +269,23 @@ pub fn place_key(record: RecordId) -> Vec<u8> {
     key
 }
 
-pub fn record_of(place_key: &[u8]) -> Option<RecordId> {
+pub(crate) fn record_of(place_key: &[u8]) -> Option<RecordId> {
     let (kind, hash) = place_key.split_first()?;
     let kind = if *kind == b'b' { Kind::Block } else { Kind::Undo };
     Some(RecordId { kind, hash: BlockHash::from_bytes(hash.try_into().ok()?) })
 }
 
 /// Key of [`Table::Meta`] that lists a record as lost.
-pub fn lost_key(record: RecordId) -> Vec<u8> {
+pub(crate) fn lost_key(record: RecordId) -> Vec<u8> {
     [LOST_PREFIX, &place_key(record)].concat()
 }
 
-pub fn height_key(height: Height) -> Vec<u8> {
+pub(crate) fn height_key(height: Height) -> Vec<u8> {
     height.get().to_be_bytes().to_vec()
 }
 
 /// Key of [`Table::Unspent`]: sorts by lock, then by outpoint.
-pub fn unspent_key(lock: LockTag, outpoint: &OutPoint) -> [u8; LockTag::SIZE + 36] {
+pub(crate) fn unspent_key(lock: LockTag, outpoint: &OutPoint) -> [u8; LockTag::SIZE + 36] {
     let mut key = [0; LockTag::SIZE + 36];
     key[..LockTag::SIZE].copy_from_slice(&lock.0);
     key[LockTag::SIZE..].copy_from_slice(&outpoint_key(outpoint));
@@ -293,7 +293,7 @@ pub fn unspent_key(lock: LockTag, outpoint: &OutPoint) -> [u8; LockTag::SIZE + 3
 }
 
 /// Key of [`Table::History`]: sorts by lock, then as the chain does.
-pub fn history_key(lock: LockTag, place: TransactionPlace) -> [u8; LockTag::SIZE + 8] {
+pub(crate) fn history_key(lock: LockTag, place: TransactionPlace) -> [u8; LockTag::SIZE + 8] {
     let mut key = [0; LockTag::SIZE + 8];
     key[..LockTag::SIZE].copy_from_slice(&lock.0);
     key[LockTag::SIZE..][..4].copy_from_slice(&place.height.get().to_be_bytes());
@@ -302,7 +302,7 @@ pub fn history_key(lock: LockTag, place: TransactionPlace) -> [u8; LockTag::SIZE
 }
 
 /// The place at the end of a key of [`Table::History`].
-pub fn history_place(key: &[u8]) -> Option<TransactionPlace> {
+pub(crate) fn history_place(key: &[u8]) -> Option<TransactionPlace> {
     let (rest, position) = key.split_last_chunk()?;
     let height = rest.last_chunk()?;
     Some(TransactionPlace { height: Height::new(u32::from_be_bytes(*height)), position: u32::from_be_bytes(*position) })

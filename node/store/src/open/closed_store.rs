@@ -14,7 +14,7 @@ use crate::directory::{BLOCKS_DIRECTORY, INDEX_DIRECTORY, REBUILD_FILE, RULES_FI
 use crate::flat::{FlatError, FlatFiles, Kind, Position};
 
 /// The files of a closed store.
-pub fn flat_files(config: &StoreConfig, kind: Kind) -> FlatFiles {
+pub(crate) fn flat_files(config: &StoreConfig, kind: Kind) -> FlatFiles {
     FlatFiles::open(&config.directory.join(BLOCKS_DIRECTORY), kind, Position::default(), config.file_limit)
 }
 
@@ -22,23 +22,23 @@ pub fn is_pruned(config: &StoreConfig) -> Result<bool, FlatError> {
     Ok(flat_files(config, Kind::Block).numbers()?.first().is_some_and(|first| *first > 0))
 }
 
-pub fn has_blocks(config: &StoreConfig) -> Result<bool, FlatError> {
+pub(crate) fn has_blocks(config: &StoreConfig) -> Result<bool, FlatError> {
     Ok(flat_files(config, Kind::Block).bytes()? > 0)
 }
 
 /// Whether a node has finished a start with this store.
-pub fn has_run(config: &StoreConfig) -> bool {
+pub(crate) fn has_run(config: &StoreConfig) -> bool {
     !tree::is_absent(&config.directory.join(RULES_FILE))
 }
 
 /// The configured engine, or else that of an interrupted rebuild.
-pub fn wanted_engine(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
+pub(crate) fn wanted_engine(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
     let mark = read_if_there(&config.directory.join(REBUILD_FILE))?;
     Ok(config.engine.or_else(|| mark?.lines().nth(1)?.parse().ok()))
 }
 
 /// The engine that has made the index. The names of the other engines are the operator's.
-pub fn engine_of_index(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
+pub(crate) fn engine_of_index(config: &StoreConfig) -> Result<Option<Engine>, OpenError> {
     let index = config.directory.join(INDEX_DIRECTORY);
     if index.is_dir() {
         fs::read_dir(&index).map_err(OpenError::io("read", &index))?;
@@ -62,7 +62,7 @@ pub fn engine_of_index(config: &StoreConfig) -> Result<Option<Engine>, OpenError
 }
 
 /// Fails if `engine` would read or overwrite a foreign entry of `index`. `current` has made the index that is there.
-pub fn refuse_obstacles(index: &Path, current: Option<Engine>, engine: Engine) -> Result<(), OpenError> {
+pub(crate) fn refuse_obstacles(index: &Path, current: Option<Engine>, engine: Engine) -> Result<(), OpenError> {
     match find_obstacle(index, current, engine).map_err(OpenError::io("read", index))? {
         Some(path) => Err(OpenError::ForeignEntry { path, engine }),
         None => Ok(()),
@@ -70,7 +70,7 @@ pub fn refuse_obstacles(index: &Path, current: Option<Engine>, engine: Engine) -
 }
 
 /// Deletes the index that `engine` has made, and the undo data. Connecting the blocks makes both again.
-pub fn delete_index(config: &StoreConfig, engine: Option<Engine>) -> Result<(), OpenError> {
+pub(crate) fn delete_index(config: &StoreConfig, engine: Option<Engine>) -> Result<(), OpenError> {
     flat_files(config, Kind::Undo).delete_all()?;
 
     let index = config.directory.join(INDEX_DIRECTORY);

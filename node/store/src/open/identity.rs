@@ -19,7 +19,7 @@ use crate::flat::Kind;
 use crate::system::refusal::is_refusal;
 
 /// Takes the lock of a directory that is new, or belongs to this chain.
-pub fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
+pub(crate) fn lock_own(config: &StoreConfig) -> Result<FileLock, OpenError> {
     let directory = &config.directory;
     refuse_foreign_files(directory)?;
     create_directory(directory).map_err(OpenError::io("make the directory", directory))?;
@@ -44,7 +44,7 @@ fn first_block(config: &StoreConfig) -> Result<Option<BlockHash>, OpenError> {
 }
 
 /// Fails if a part of the store is not a directory, or is a link to a disk that is not mounted.
-pub fn require_directories(directory: &Path) -> Result<(), OpenError> {
+pub(crate) fn require_directories(directory: &Path) -> Result<(), OpenError> {
     for part in [INDEX_DIRECTORY, BLOCKS_DIRECTORY].map(|name| directory.join(name)) {
         if let Ok(target) = fs::read_link(&part)
             && matches!(part.try_exists(), Ok(false))

@@ -20,10 +20,10 @@
 
 pub mod catch_up;
 pub mod closed_store;
-pub mod config;
+pub(crate) mod config;
 mod coverage;
-pub mod error;
-pub mod examine;
+pub(crate) mod error;
+pub(crate) mod examine;
 pub mod identity;
 mod migrate;
 pub mod moves;

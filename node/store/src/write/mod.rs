@@ -24,7 +24,7 @@
 
 mod append;
 mod flush;
-pub mod prune;
+pub(crate) mod prune;
 mod rows;
 pub(crate) mod schedule;
 pub(crate) mod threads;

@@ -80,7 +80,7 @@ impl IndexBatch {
     }
 
     /// Puts the value that `write` appends.
-    pub fn put_with(&mut self, table: Table, key: impl AsRef<[u8]>, write: impl FnOnce(&mut Vec<u8>)) {
+    pub(crate) fn put_with(&mut self, table: Table, key: impl AsRef<[u8]>, write: impl FnOnce(&mut Vec<u8>)) {
         let entry = self.begin(table, key.as_ref());
 
         let piece = &mut self.pieces[entry.piece as usize];

@@ -109,7 +109,7 @@ impl FjallIndex {
     }
 
     /// The same, but tables that the index does not list stay.
-    pub fn open_on_trial(directory: &Path, cache_bytes: u64, limits: Limits) -> Result<Self> {
+    pub(crate) fn open_on_trial(directory: &Path, cache_bytes: u64, limits: Limits) -> Result<Self> {
         Self::open_on_disk(directory, cache_bytes, limits, free_bytes)
     }
 

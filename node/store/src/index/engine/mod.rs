@@ -20,9 +20,9 @@ mod batch;
 mod cause;
 pub mod fjall;
 mod journal;
-pub mod redb;
-pub mod sled;
-pub mod strays;
+pub(crate) mod redb;
+pub(crate) mod sled;
+pub(crate) mod strays;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -44,7 +44,7 @@ pub use self::cause::IndexError;
 pub(crate) use self::cause::io_error;
 pub use crate::directory::names::Engine;
 
-pub type Result<T, E = IndexError> = std::result::Result<T, E>;
+pub(crate) type Result<T, E = IndexError> = std::result::Result<T, E>;
 
 /// The priority of writing and merging the index, as `nice` counts it. Relaying a block is more urgent than writing rows
 /// that somebody may read later.
@@ -119,7 +119,7 @@ pub struct Range<'a> {
 
 impl<'a> Range<'a> {
     /// The keys that begin with `prefix`; `end` is its [`end_of`].
-    pub fn of_prefix(prefix: &'a [u8], end: &'a Option<Vec<u8>>) -> Self {
+    pub(crate) fn of_prefix(prefix: &'a [u8], end: &'a Option<Vec<u8>>) -> Self {
         Self { from: prefix, to: end.as_deref(), backwards: false }
     }
 
@@ -189,12 +189,12 @@ impl Engine {
     }
 
     /// Whether the engine works on the drive of `directory`. fjall fails where it cannot sync a directory.
-    pub fn works_in(self, directory: &Path) -> bool {
+    pub(crate) fn works_in(self, directory: &Path) -> bool {
         self != Self::Fjall || can_sync_directory(directory)
     }
 
     /// The engine of a new index on the drive of `directory`, unless another is asked for.
-    pub fn default_in(directory: &Path) -> Self {
+    pub(crate) fn default_in(directory: &Path) -> Self {
         if Self::default().works_in(directory) { Self::default() } else { Self::Redb }
     }
 
@@ -217,7 +217,7 @@ fn prefixed(table: Table, key: &[u8]) -> Vec<u8> {
 }
 
 /// The first key after all that begin with `prefix`; `None` if there can be none.
-pub fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte < u8::MAX)?;
     let mut end = prefix[..=last].to_vec();
     end[last] += 1;
@@ -243,7 +243,7 @@ fn sync_with_parent(directory: &Path) -> Result<()> {
 
 /// An engine in memory, for tests. All clones have the same content.
 #[derive(Clone, Debug, Default)]
-pub struct MemoryIndex {
+pub(crate) struct MemoryIndex {
     content: Arc<Mutex<BTreeMap<Vec<u8>, Vec<u8>>>>,
 }
 

@@ -9,8 +9,8 @@
 //! | [`set_aside`] | moves the store out of the way | `set-aside/moving` |
 //! | [`takeover`] | replaces a snapshot's store by the verified one | `verify/index-checked`, `verify/index-moving` |
 
-pub mod replacement;
-pub mod set_aside;
+pub(crate) mod replacement;
+pub(crate) mod set_aside;
 pub mod takeover;
 
 use super::config::StoreConfig;
@@ -18,7 +18,7 @@ use super::error::OpenError;
 use super::identity::require_directories;
 
 /// Finishes what an earlier process has decided and begun. Until then files may be missing.
-pub fn finish_interrupted(config: &StoreConfig) -> Result<(), OpenError> {
+pub(crate) fn finish_interrupted(config: &StoreConfig) -> Result<(), OpenError> {
     // First, because it is also the way out if `index` or `blocks` is a dead link.
     set_aside::finish(config)?;
     require_directories(&config.directory)?;
