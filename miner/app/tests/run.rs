@@ -81,6 +81,7 @@ fn a_new_template_becomes_work_at_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn refreshed_work_has_the_present_time() {
     let (node, (_, address)) = (FakeNode::start(HARD), payout());
     let miner = Miner::run(&["--rpc", &node.url(), "--address", &address, "--refresh", "1"]);

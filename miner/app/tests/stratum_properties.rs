@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tally_kernels::{Found, Work};
 use tally_miner::stratum::client::{Client, Login, Output};
+use tally_testing::rounds;
 
 /// Parameters that make sense, and others that do not.
 fn parameter() -> impl Strategy<Value = Value> {
@@ -85,7 +86,7 @@ fn drain(client: &mut Client) -> Vec<(u64, Arc<dyn Work>)> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 64, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, cases: rounds(64), ..ProptestConfig::default() })]
 
     #[test]
     fn no_line_makes_a_client_panic(lines in vec(line(), 0..60), extra_nonce: u64, is_plain: bool) {

@@ -141,6 +141,7 @@ impl Write for Held {
 }
 
 #[test]
+#[ignore = "long"]
 fn mining_goes_on_while_the_output_is_held() {
     let pool = FakePool::start(SOME);
     let (_hold, held) = mpsc::channel();

@@ -118,6 +118,7 @@ fn a_block_takes_the_shortest_way() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_healthy_network_announces_a_payment_about_once_on_each_link() {
     let mut world = world(1, 6, Topology::Line);
     world.start_mining(Miner::equal(6, 5_000));

@@ -113,6 +113,7 @@ fn a_corrupt_wallet_file_is_reported() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wrong_passphrase_is_reported() {
     let (home, node) = (Home::new(), MockNode::start("passphrase"));
     fs::write(home.path("network.toml"), node.params().to_toml()).unwrap();

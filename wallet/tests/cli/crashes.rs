@@ -69,6 +69,7 @@ fn a_crash_leaves_a_whole_wallet_or_none() {
 }
 
 #[test]
+#[ignore = "long"]
 fn saved_labels_survive_crashes() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

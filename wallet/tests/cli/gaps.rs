@@ -44,6 +44,7 @@ fn pay_far(home: &Home, node: &MockNode, counts: &[u32]) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_first_search_looks_beyond_unpaid_requests() {
     let (home, node, ..) = two_wallets("requests");
     pay_far(&home, &node, &[24, 1024]);

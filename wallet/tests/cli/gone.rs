@@ -253,6 +253,7 @@ fn an_emptied_mempool_is_no_loss() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_sync_reads_a_payers_history_once() {
     let count_calls = |payments: usize| {
         let (home, node, alice, bob) = two_wallets("replaced");

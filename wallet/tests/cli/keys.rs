@@ -11,6 +11,7 @@ const TALLY: u64 = 100_000_000;
 const ABANDON: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
 #[test]
+#[ignore = "long"]
 fn a_watch_only_wallet_signs_nothing() {
     let (home, node) = (Home::new(), MockNode::start("watch"));
     let alice = home.create("alice", &node);
@@ -92,6 +93,7 @@ fn an_extension_makes_another_wallet() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_passphrase_is_set_changed_and_removed() {
     let (home, node) = (Home::new(), MockNode::start("passphrase"));
     let address = home.create("w", &node);

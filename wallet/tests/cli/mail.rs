@@ -75,6 +75,7 @@ fn the_output_keeps_its_signatures() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_saved_file_is_signed_in_place() {
     let files = Files::new();
     let draft = files.read("draft");

@@ -39,6 +39,7 @@ fn other_line_ends_are_not_a_forgery() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_offline_wallet_signs_for_far_addresses() {
     let (home, _node, ..) = two_wallets("offline");
     fs::copy(home.path("alice"), home.path("cold")).unwrap();

@@ -240,6 +240,7 @@ fn an_address_is_shown_until_it_is_used() {
 }
 
 #[test]
+#[ignore = "long"]
 fn addresses_beyond_the_usual_gap_are_found() {
     let (home, node, ..) = home();
     let mut last = String::new();

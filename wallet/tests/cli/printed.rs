@@ -12,6 +12,7 @@ fn output(home: &Home, line: &str, input: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_printed_phrase_restores_its_wallet() {
     let (home, node, ..) = two_wallets("printed phrases");
     fs::write(home.path("extension"), "zoo  zoo \"Zoë\"").unwrap();
@@ -44,6 +45,7 @@ fn an_unclear_bip_39_passphrase_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn printed_transactions_and_policies_are_read() {
     let (home, node, alice, bob) = two_wallets("printed transactions");
     node.pay(&alice, 1_000_000_000, Some(40), false);

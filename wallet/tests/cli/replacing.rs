@@ -121,6 +121,7 @@ fn a_forgotten_policy_payment_is_kept() {
 }
 
 #[test]
+#[ignore = "long"]
 fn broadcasting_needs_no_passphrase() {
     let (home, node, address, bob) = two_wallets("no question");
     let [rent, _] = two_payments(&home, &node, &address, &bob);

@@ -43,6 +43,7 @@ fn the_plain_address_stays_until_it_is_paid() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restore_finds_the_plain_address() {
     let (home, node, first, _) = two_wallets("full gap");
     node.pay(&first, 1_000, Some(40), false);

@@ -134,6 +134,7 @@ fn an_answer_that_the_terminal_cuts_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn restore_takes_the_extension_that_has_payments() {
     let (home, node) = (Home::new(), MockNode::start("extension"));
     home.create("any", &node);

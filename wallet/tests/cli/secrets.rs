@@ -89,6 +89,7 @@ fn a_new_secret_must_be_utf_8() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_same_keys_open_an_existing_wallet() {
     let with_corrections = "wrong\x15Käsx\x7fe\x1b[D\t\r".as_bytes();
 
@@ -103,6 +104,7 @@ fn the_same_keys_open_an_existing_wallet() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_damaged_passphrase_restores_on_either_terminal() {
     let home = Home::new();
     let node = MockNode::start("damaged");

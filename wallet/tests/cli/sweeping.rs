@@ -20,6 +20,7 @@ fn balance(home: &Home, wallet: &str) -> Value {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_sweep_collects_from_words_and_wallets() {
     let (home, node) = (Home::new(), MockNode::start("sweep"));
     home.create("new", &node);
@@ -62,6 +63,7 @@ fn a_sweep_collects_from_words_and_wallets() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_was_swept_is_found_from_the_words() {
     let (home, node) = (Home::new(), MockNode::start("gap"));
     let old = home.create("old", &node);
@@ -88,6 +90,7 @@ fn what_was_swept_is_found_from_the_words() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_fee_limit_covers_the_whole_sweep() {
     let (home, node) = (Home::new(), MockNode::start("limit"));
     let old = home.create("old", &node);

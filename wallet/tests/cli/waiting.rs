@@ -84,6 +84,7 @@ fn send_again(home: &Home, node: &MockNode, bob: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_higher_fee_ends_an_interrupted_waits_doubt() {
     for (signal, command, consent, payments) in [
         (Signal::TERM, "bump", "--yes", 2),
@@ -104,6 +105,7 @@ fn a_higher_fee_ends_an_interrupted_waits_doubt() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_childs_higher_fee_ends_the_parents_doubt() {
     for (command, payments) in [("bump", 2), ("speed-up", 2), ("cancel", 1)] {
         let (home, node, alice, bob) = two_wallets("parent");

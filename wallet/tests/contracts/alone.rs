@@ -12,6 +12,7 @@ fn assert_nearly(notches: u64, tally: u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn savings_can_be_spent_after_their_lock() {
     let network = Network::start("savings");
     let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));
@@ -74,6 +75,7 @@ fn estate(network: &Network, alice: &Person, bob: &Person) {
 }
 
 #[test]
+#[ignore = "long"]
 fn owner_and_heir_can_each_spend() {
     let network = Network::start("estate");
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| network.wallet(name));

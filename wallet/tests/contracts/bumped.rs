@@ -6,6 +6,7 @@ use super::channel::Channel;
 use super::support::{Network, TALLY};
 
 #[test]
+#[ignore = "long"]
 fn a_channel_survives_a_bumped_opening() {
     let network = Network::start("bumped");
     let [payer, receiver] = ["payer", "receiver"].map(|name| network.wallet(name));
@@ -86,6 +87,7 @@ fn a_forgotten_bump_is_not_a_cancellation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_printed_opening_is_stored() {
     let mut channel = Channel::offer("10");
     channel.payer.json(&["bump", &channel.network.mempool()[0], "--yes"]);

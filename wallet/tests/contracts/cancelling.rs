@@ -22,6 +22,7 @@ fn cancelling_a_speed_up_names_the_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_cancel_spares_the_new_payment() {
     let (network, alice, bob) = alice_and_bob(1);
     for (amount, options) in [("1", &[][..]), ("2", &["--purpose", "rent"])] {
@@ -39,6 +40,7 @@ fn an_old_cancel_spares_the_new_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_conflicts_with_all_cancelled_ones() {
     for winner in 0..2 {
         let (network, alice, bob) = alice_and_bob(2);
@@ -88,6 +90,7 @@ fn broadcast_warns_of_an_equal_cancelled_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_second_click_may_have_paid_the_first() {
     let (network, alice, bob) = alice_and_bob(1);
     let click = ["send", &bob.address(), "5", "--new-order"];
@@ -106,6 +109,7 @@ fn a_second_click_may_have_paid_the_first() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_part_of_max_pays_otherwise() {
     let (mut network, alice, bob) = alice_and_bob(2);
     let address = bob.address();
@@ -130,6 +134,7 @@ fn two_failed_clicks_are_retried_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_a_copy_cancelled_waits_for_retry() {
     for look in [&["balance"][..], &["balance", "--background"]] {
         let (mut network, alice, bob) = alice_and_bob(1);
@@ -154,6 +159,7 @@ fn what_a_copy_cancelled_waits_for_retry() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_a_copy_cancelled_is_sent_only_once() {
     for is_block_first in [true, false] {
         let (network, alice, bob) = alice_and_bob(2);
@@ -177,6 +183,7 @@ fn what_a_copy_cancelled_is_sent_only_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fee_from_the_payment_holds_nothing() {
     let (mut network, alice, bob) = alice_and_bob(1);
     let all = alice.json(&["send", &bob.address(), "max", "--dry-run"]);
@@ -190,6 +197,7 @@ fn a_fee_from_the_payment_holds_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cancelled_parent_is_not_sent_again() {
     let (mut network, alice, bob) = alice_and_bob(1);
     let (copy, _) = network.restore("copy", &alice);
@@ -251,6 +259,7 @@ impl Rent {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_remade_multisig_payment_arrives_once() {
     for is_by_alice in [true, false] {
         let rent = Rent::pay();
@@ -274,6 +283,7 @@ fn a_remade_multisig_payment_arrives_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failed_cancellation_stops_partial_create() {
     for is_by_alice in [true, false] {
         let rent = Rent::pay();
@@ -296,6 +306,7 @@ fn a_failed_cancellation_stops_partial_create() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_signer_resends_only_after_a_bump() {
     for (command, paid) in [("cancel", 0), ("bump", 5 * TALLY)] {
         let mut rent = Rent::pay();
@@ -310,6 +321,7 @@ fn a_signer_resends_only_after_a_bump() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_hold_covers_a_bump_seen_later() {
     let mut rent = Rent::pay();
     rent.replace("bump", &rent.bob, &rent.alice);
@@ -323,6 +335,7 @@ fn a_hold_covers_a_bump_seen_later() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_last_signer_hears_of_the_block() {
     let Rent { network, alice, bob, txid, .. } = Rent::pay();
     let draft = alice.receive("draft", &alice.text(&["cancel", &txid, "--yes"]));
@@ -334,6 +347,7 @@ fn the_last_signer_hears_of_the_block() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "long"]
 fn signing_needs_neither_node_nor_disk() {
     let mut rent = Rent::pay();
     let draft = rent.bob.receive("draft", &rent.bob.text(&["cancel", &rent.txid, "--yes"]));

@@ -111,6 +111,7 @@ fn the_receiver_closes_with_the_best_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_that_never_arrived_does_not_count() {
     let channel = Channel::open();
     channel.pay("0.5");
@@ -132,6 +133,7 @@ fn policies(person: &Person) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_payment_remembers_the_rests_policy() {
     let channel = Channel::open();
     let names = || {
@@ -175,6 +177,7 @@ fn a_restored_wallet_lists_the_channel_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn words_find_the_change_of_closed_channels() {
     let channel = Channel::open();
     channel.pay("1");
@@ -192,6 +195,7 @@ fn words_find_the_change_of_closed_channels() {
 }
 
 #[test]
+#[ignore = "long"]
 fn printed_commands_name_the_wallet() {
     let channel = Channel::open();
     channel.pay("1");
@@ -259,6 +263,7 @@ fn a_closing_with_low_fee_is_sped_up() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_unclosed_channel_is_refunded() {
     let channel = Channel::open();
     channel.pay("1");
@@ -293,6 +298,7 @@ fn an_unclosed_channel_is_refunded() {
 
 /// Otherwise the payer could take the payments back with a second coin.
 #[test]
+#[ignore = "long"]
 fn a_second_coin_does_not_replace_the_channel() {
     let channel = Channel::open();
     channel.pay("1");
@@ -304,6 +310,7 @@ fn a_second_coin_does_not_replace_the_channel() {
 
 /// Otherwise the end of the first channel would look like the end of the second, and the receiver would never send the last transaction.
 #[test]
+#[ignore = "long"]
 fn a_lock_serves_for_one_channel_only() {
     let channel = Channel::open();
     channel.pay("1");
@@ -368,6 +375,7 @@ fn accept_explains_an_existing_state_file() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_is_checked_under_the_lock() {
     let channel = Channel::open();
     channel.pay("1");

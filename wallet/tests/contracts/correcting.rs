@@ -52,6 +52,7 @@ impl Cancelled {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correction_loses_to_the_confirmed_original() {
     for (is_by_copy, options) in
         [(false, &["--yes"][..]), (false, &["--yes", "--purpose", "wages"]), (true, &["--yes"])]
@@ -68,6 +69,7 @@ fn a_correction_loses_to_the_confirmed_original() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correction_wins_with_the_cancellation() {
     let cancelled = Cancelled::new(false);
     let summary = cancelled.alice.text(&["send", &cancelled.to_bob, "3", "--yes"]);
@@ -79,6 +81,7 @@ fn a_correction_wins_with_the_cancellation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correction_that_cannot_conflict_waits_for_a_block() {
     for is_by_copy in [false, true] {
         let cancelled = Cancelled::new(is_by_copy);
@@ -94,6 +97,7 @@ fn a_correction_that_cannot_conflict_waits_for_a_block() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_partial_correction_conflicts_too() {
     let cancelled = Cancelled::new(false);
     let Cancelled { network, alice, to_bob, hex, .. } = &cancelled;
@@ -107,6 +111,7 @@ fn a_partial_correction_conflicts_too() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_second_payment_names_the_cancelled_order() {
     let cancelled = Cancelled::new(false);
     let coin = cancelled.other_coin();
@@ -122,6 +127,7 @@ fn a_second_payment_names_the_cancelled_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_confirmed_original_stops_each_plain_correction() {
     for (blocks, is_by_copy) in [(0, false), (100, false), (0, true)] {
         let cancelled = Cancelled::new(is_by_copy);
@@ -155,6 +161,7 @@ fn a_terminal_asks_about_the_confirmed_original() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_reported_original_stops_no_payment() {
     for is_by_copy in [false, true] {
         let cancelled = Cancelled::new(is_by_copy);

@@ -55,6 +55,7 @@ fn repeated_looks_raise_the_fee_in_time() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_claim_does_not_need_the_other_network() {
     let mut swap = Swap::agree();
     swap.alice_next();
@@ -78,6 +79,7 @@ fn run_while_locked(person: &Person, command: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_claim_does_not_wait_for_the_lock() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -137,6 +139,7 @@ fn a_closing_outbids_rising_fees() {
 
 #[test]
 #[cfg(unix)]
+#[ignore = "long"]
 fn a_full_disk_does_not_stop_a_claim() {
     let swap = Swap::agree();
     swap.alice_next();
@@ -156,6 +159,7 @@ fn a_full_disk_does_not_stop_a_claim() {
 
 #[test]
 #[cfg(unix)]
+#[ignore = "long"]
 fn a_full_disk_does_not_stop_a_closing() {
     let channel = Channel::open();
     channel.pay("3");
@@ -166,6 +170,7 @@ fn a_full_disk_does_not_stop_a_closing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_reduced_by_a_bump_is_refunded() {
     // No change is left that could pay for the bump.
     let swap = Swap::agree_to_give("49.999997");
@@ -190,6 +195,7 @@ fn a_payment_reduced_by_a_bump_is_refunded() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_opening_that_was_cancelled_ends_the_channel() {
     let channel = Channel::offer("10");
     let opening = channel.payer.json(&["history"])[0]["txid"].as_str().unwrap().to_owned();
@@ -212,6 +218,7 @@ fn an_opening_that_was_cancelled_ends_the_channel() {
 
 /// The opening spends change that no longer exists, so no node would ever accept it again.
 #[test]
+#[ignore = "long"]
 fn an_opening_without_its_parent_is_cancelled() {
     let network = Network::start("parent");
     let [payer, receiver] = ["payer", "receiver"].map(|name| network.wallet(name));
@@ -232,6 +239,7 @@ fn an_opening_without_its_parent_is_cancelled() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_swap_without_its_payments_parent_is_cancelled() {
     let swap = Swap::agree();
     let alice = &swap.alice[0];

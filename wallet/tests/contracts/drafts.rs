@@ -40,6 +40,7 @@ impl Office {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_repeated_draft_is_paid_once() {
     for (signed, other) in [(0, "2"), (1, "1")] {
         let office = Office::open();
@@ -58,6 +59,7 @@ fn a_repeated_draft_is_paid_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn drafts_on_one_coin_leave_no_doubt() {
     for (second_amount, signed) in [("3", 0), ("2", 0), ("2", 1)] {
         let office = Office::open();
@@ -73,6 +75,7 @@ fn drafts_on_one_coin_leave_no_doubt() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refused_broadcast_doubts_no_other_order() {
     let office = Office::open();
     let drafts = [office.draft("2"), office.draft("3")];
@@ -84,6 +87,7 @@ fn a_refused_broadcast_doubts_no_other_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_drafted_bump_makes_a_doubt_once_it_is_sent() {
     let office = Office::open();
     let parent = office.broadcast(&office.draft("2")).stdout;

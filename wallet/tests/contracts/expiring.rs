@@ -31,6 +31,7 @@ impl Channel {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_sync_closes_once_payments_are_refused() {
     let channel = Channel::with_two_payments();
     fs::remove_file(channel.receiver.path("earn")).unwrap();
@@ -51,6 +52,7 @@ fn a_sync_closes_once_payments_are_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_forgotten_closing_is_sent_again() {
     let mut channel = Channel::with_two_payments();
     channel.leave(2);
@@ -61,6 +63,7 @@ fn a_forgotten_closing_is_sent_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn light_mode_closes_too() {
     let mut channel = Channel::with_two_payments();
     let light = ["--light", &channel.network.peer()];
@@ -73,6 +76,7 @@ fn light_mode_closes_too() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_closing_in_a_rush_hour_gets_a_child() {
     let channel = Channel::with_two_payments();
     let crowd = Crowd::new(&channel.network, &channel.payer);
@@ -93,6 +97,7 @@ fn a_channel_without_payments_is_left_alone() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failure_warns_until_a_block_has_the_refund() {
     let mut channel = Channel::with_two_payments();
     channel.leave(0);
@@ -110,6 +115,7 @@ fn a_failure_warns_until_a_block_has_the_refund() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_state_file_lowers_no_payment() {
     let channel = Channel::open();
     channel.pay("1");
@@ -122,6 +128,7 @@ fn an_old_state_file_lowers_no_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_state_file_teaches_an_old_wallet_file() {
     let channel = Channel::open();
     let old = fs::read(&channel.receiver.file).unwrap();

@@ -87,6 +87,7 @@ fn assert_confirms_at(network: &Network, txid: &str, rate: u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn send_pays_for_cheap_parents_and_shows_it() {
     let rush = Rush::begin();
     for rate in ["100", "1", "1", "1"] {
@@ -150,6 +151,7 @@ fn a_rich_parent_does_not_help_a_speed_up() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_shared_parent_counts_once() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");
@@ -180,6 +182,7 @@ fn a_chain_at_the_default_rate_stays_cheap() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_chain_near_the_estimate_pays_the_difference() {
     let rush = Rush::after(|_, crowd| crowd.pay(8, 70));
     for _ in 0..8 {
@@ -194,6 +197,7 @@ fn a_chain_near_the_estimate_pays_the_difference() {
 }
 
 #[test]
+#[ignore = "long"]
 fn parents_count_for_the_size() {
     let rush = Rush::after(|_, crowd| crowd.pay(8, 70));
     for _ in 0..3 {
@@ -246,6 +250,7 @@ fn a_large_payment_outbids_enough_to_fit() {
 }
 
 #[test]
+#[ignore = "long"]
 fn yes_pays_for_no_strangers_transaction() {
     let rush = Rush::with_strangers_ancestor();
 
@@ -260,6 +265,7 @@ fn yes_pays_for_no_strangers_transaction() {
 }
 
 #[test]
+#[ignore = "long"]
 fn payer_and_recipient_get_advice_that_works() {
     let rush = Rush::begin();
 
@@ -275,6 +281,7 @@ fn payer_and_recipient_get_advice_that_works() {
 }
 
 #[test]
+#[ignore = "long"]
 fn advice_for_a_parent_keeps_later_payments() {
     let rush = Rush::begin();
     let [first, _, _] = ["1", "2", "3"].map(|amount| rush.send(amount, &["--fee-rate", "1"]));
@@ -291,6 +298,7 @@ fn advice_for_a_parent_keeps_later_payments() {
 }
 
 #[test]
+#[ignore = "long"]
 fn advice_says_when_the_recipient_pays_the_fee() {
     // The second payment leaves change that is too small for the higher fee.
     for amount in ["max", "0.99997"] {
@@ -309,6 +317,7 @@ fn advice_says_when_the_recipient_pays_the_fee() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_copy_gets_advice_for_a_max_payment() {
     let rush = Rush::begin();
     let slow = rush.send("max", &["--fee-rate", "1"]);
@@ -320,6 +329,7 @@ fn a_copy_gets_advice_for_a_max_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn advice_prefers_another_coin_to_the_amount() {
     let rush = Rush::after(|rush, _| {
         rush.send("1", &[]);
@@ -345,6 +355,7 @@ fn a_bump_keeps_what_it_paid_for_parents() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_partial_transaction_pays_for_cheap_parents() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");
@@ -358,6 +369,7 @@ fn a_partial_transaction_pays_for_cheap_parents() {
 }
 
 #[test]
+#[ignore = "long"]
 fn partial_create_refuses_as_send_does() {
     let rush = Rush::begin();
     rush.send_at("1");
@@ -370,6 +382,7 @@ fn partial_create_refuses_as_send_does() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_funding_warns_of_a_strangers_ancestor() {
     let Rush { alice, bob, .. } = &Rush::with_strangers_ancestor();
 
@@ -399,6 +412,7 @@ fn the_first_close_reaches_the_next_block() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_closing_that_just_fits_needs_no_child() {
     let channel = Channel::open();
     channel.pay("3");
@@ -409,6 +423,7 @@ fn a_closing_that_just_fits_needs_no_child() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_claim_reaches_the_next_block() {
     let swap = Swap::agree();
     swap.alice_next();

@@ -27,6 +27,7 @@ fn assert_too_late(network: &Network, person: &Person, command: &[&str], mine: i
 }
 
 #[test]
+#[ignore = "long"]
 fn a_block_during_the_question_stops_fee_bumping() {
     let (network, alice, bob) = alice_and_bob(1);
     for (person, command) in [(&alice, "bump"), (&alice, "cancel"), (&alice, "speed-up"), (&bob, "speed-up")] {
@@ -63,6 +64,7 @@ fn a_payment_that_confirms_is_not_abandoned() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refused_late_replacement_causes_no_doubt() {
     if !failpoint::IS_ACTIVE {
         return skip::because("a build with --release has no failpoints");

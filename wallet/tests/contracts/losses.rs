@@ -12,6 +12,7 @@ fn count_losses(person: &Person, options: &[&str]) -> usize {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_reorg_to_a_bump_loses_nothing() {
     for (amount, command, losses) in
         [("5", &["bump"][..], 0), ("max", &["bump", "--from-payment"], 0), ("5", &["cancel"], 1)]

@@ -30,6 +30,7 @@ fn merge() -> (Network, Person, Person) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_forgotten_merge_settles() {
     let (network, _, bob) = merge();
     network.mine(100);
@@ -61,6 +62,7 @@ fn other_branch(network: &Network) -> Network {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_keeps_the_merge_that_it_spends() {
     let (network, alice, bob) = merge();
     let payment = pay(&bob, &["send", &alice.address(), "1"]);

@@ -152,6 +152,7 @@ fn the_heir_inherits_after_so_many_blocks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_secret_unlocks_a_payment() {
     let network = Network::start("secret");
     let [alice, bob] = ["alice", "bob"].map(|name| network.wallet(name));

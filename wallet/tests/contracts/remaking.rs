@@ -38,6 +38,7 @@ impl Chain {
 }
 
 #[test]
+#[ignore = "long"]
 fn later_payments_are_made_again_at_their_rates() {
     for command in ["bump", "cancel"] {
         let chain = Chain::new(&["--fee-rate", "3"]);

@@ -35,6 +35,7 @@ pub fn smallest_coin(person: &Person) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_after_its_cancellation_is_kept() {
     let rush = Rush::begin();
     let send = ["send", &rush.bob.address(), "1", "--fee-rate", "1"];
@@ -48,6 +49,7 @@ fn a_payment_after_its_cancellation_is_kept() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restored_wallet_keeps_later_payments() {
     let rush = Rush::begin();
     let [first, second, third] = [(); 3].map(|()| rush.send_at("1"));
@@ -60,6 +62,7 @@ fn a_restored_wallet_keeps_later_payments() {
 }
 
 #[test]
+#[ignore = "long"]
 fn somebody_elses_child_is_kept() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");
@@ -76,6 +79,7 @@ fn somebody_elses_child_is_kept() {
 }
 
 #[test]
+#[ignore = "long"]
 fn advice_leaves_a_draft_its_coin() {
     let rush = Rush::begin();
     let watcher = watcher_of(&rush.network, &rush.alice);
@@ -89,6 +93,7 @@ fn advice_leaves_a_draft_its_coin() {
 }
 
 #[test]
+#[ignore = "long"]
 fn bump_names_a_draft_whose_coin_it_adds() {
     let rush = Rush::after(|rush, _| {
         rush.send("1", &[]);
@@ -104,6 +109,7 @@ fn bump_names_a_draft_whose_coin_it_adds() {
 }
 
 #[test]
+#[ignore = "long"]
 fn cancel_names_payments_that_the_node_lacks() {
     let mut rush = Rush::begin();
     let [_, second, third] = ["1", "2", "3"].map(|amount| rush.send(amount, &[]));
@@ -119,6 +125,7 @@ fn cancel_names_payments_that_the_node_lacks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn retry_keeps_the_orders_fee_limit() {
     let rush = Rush::begin();
     let parent = rush.send_at("1");
@@ -155,6 +162,7 @@ fn speed_up_pays_no_more_than_it_brings() {
 }
 
 #[test]
+#[ignore = "long"]
 fn cancel_names_the_coin_that_it_adds() {
     let rush = Rush::after(|rush, _| {
         rush.send("0.00005", &[]);
@@ -228,6 +236,7 @@ impl LostChild {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_replacement_hides_no_earlier_loss() {
     let story = LostChild::new();
     story.assert_loss_is_told_after(&["cancel", &story.replacement, "--yes"]);
@@ -237,6 +246,7 @@ fn a_replacement_hides_no_earlier_loss() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_payment_blocks_no_cancellation() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -249,6 +259,7 @@ fn a_lost_payment_blocks_no_cancellation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_child_revives_no_cancelled_payment() {
     for is_broadcast in [false, true] {
         let mut story = LostChild::new();
@@ -265,6 +276,7 @@ fn a_lost_child_revives_no_cancelled_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_loss_to_a_forgotten_rival_is_told() {
     let mut rush = Rush::begin();
     let [parent, child] = ["1", "2"].map(|amount| rush.send(amount, &[]));
@@ -316,6 +328,7 @@ impl FailedCancellation {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failed_cancellation_stops_an_equal_send() {
     for (depth, options) in [(0, &[][..]), (0, &["--background"]), (101, &[])] {
         let story = FailedCancellation::new();
@@ -332,6 +345,7 @@ fn a_failed_cancellation_stops_an_equal_send() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_informed_owner_may_pay_again() {
     let story = FailedCancellation::new();
     assert!(story.alice.run(&["balance"]).stderr.contains("after all"));

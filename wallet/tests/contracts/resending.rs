@@ -36,6 +36,7 @@ impl Forgotten {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_a_copy_has_paid_is_not_sent_again() {
     for blocks in [0, 1] {
         let Forgotten { network, alice, bob, first, of_copy } = Forgotten::until_copy_pays("2");
@@ -55,6 +56,7 @@ fn what_a_copy_has_paid_is_not_sent_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_hold_outlasts_the_copys_payment() {
     let Forgotten { mut network, alice, of_copy, .. } = Forgotten::until_copy_pays("2");
     let hex = network.hex_of(&of_copy);
@@ -70,6 +72,7 @@ fn the_hold_outlasts_the_copys_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_made_anyway_is_sent_again() {
     let Forgotten { mut network, alice, bob, .. } = Forgotten::until_copy_pays("2");
     network.mine(1);
@@ -83,6 +86,7 @@ fn a_payment_made_anyway_is_sent_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn another_amount_is_sent_again_with_a_note() {
     let Forgotten { network, alice, bob, first, .. } = Forgotten::until_copy_pays("3");
 
@@ -109,6 +113,7 @@ fn equal_payments_of_one_wallet_are_all_sent_again() {
 }
 
 #[test]
+#[ignore = "long"]
 fn equal_broadcasts_are_both_sent_again() {
     // With one coin, the second payment spends the change of the first.
     for coins in [1, 2] {

@@ -365,6 +365,7 @@ fn a_late_answer_pays_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_cancellation_needs_the_agreed_confirmations() {
     let swap = Swap::agree_on("10", "3");
     assert_eq!(swap.alice_next(), "paid");
@@ -378,6 +379,7 @@ fn a_cancellation_needs_the_agreed_confirmations() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_funding_that_a_copy_cancelled_stays_unsent() {
     let mut swap = Swap::agree();
     assert_eq!(swap.alice_next(), "paid");

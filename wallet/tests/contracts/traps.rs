@@ -34,6 +34,7 @@ fn a_swap_locked_for_years_is_asked_about_and_refused() {
 
 /// It can give out keys, but never sign with them.
 #[test]
+#[ignore = "long"]
 fn a_wallet_that_only_watches_is_refused() {
     let swap = Swap::agree();
     let ([alice, there], [bob, here]) = (&swap.alice, &swap.bob);

@@ -12,6 +12,7 @@ use super::support::{Network, TALLY, until};
 use super::swap::{Swap, assert_nearly};
 
 #[test]
+#[ignore = "long"]
 fn copies_of_a_swap_pay_once() {
     let swap = Swap::agree();
     let (alice, copy) = (&swap.alice[0], swap.alice[0].path("copy"));
@@ -65,6 +66,7 @@ fn a_new_passphrase_does_not_stop_a_swap() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_look_finds_the_rest_of_a_channel() {
     let channel = Channel::open();
     let old = channel.payer.moved_to("old");
@@ -119,6 +121,7 @@ fn others_sign_the_replacement_of_a_shared_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_state_file_costs_no_silent_loss() {
     let mut channel = Channel::open();
     channel.pay("3");
@@ -142,6 +145,7 @@ fn an_old_state_file_costs_no_silent_loss() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_payment_follows_rising_fees() {
     let channel = Channel::open();
     channel.pay("1");

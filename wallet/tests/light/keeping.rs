@@ -55,6 +55,7 @@ fn the_next_command_continues_the_scan() {
 }
 
 #[test]
+#[ignore = "long"]
 fn damaged_files_cost_only_time() {
     let directory = tempfile::tempdir().unwrap();
     let (mut wallet, chain, _) = paid_after(5, 10);

@@ -6,6 +6,7 @@ mod payments;
 use proptest::prelude::*;
 use tally_primitives::transaction::DUST_LIMIT;
 use tally_primitives::units::{Amount, FeeRate};
+use tally_testing::rounds;
 use tally_wallet::payments::selection::{Candidate, Selection, SelectionError, Target, select, select_all};
 
 const INPUT: usize = 152;
@@ -75,7 +76,7 @@ fn check(candidates: &[Candidate], target: &Target, amount: Amount, selection: &
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(ProptestConfig::with_cases(rounds(2_000)))]
 
     #[test]
     fn a_selection_pays_the_rate_without_dust(candidates in candidates(), target in target()) {

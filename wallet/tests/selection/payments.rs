@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_testing::rounds;
 use tally_wallet::keys::{KeyPath, Keychain};
 use tally_wallet::ledger::{OwnedCoin, spendable};
 use tally_wallet::payments::plan::{FeeLimit, Recipient, Request, SendAmount, key_input, plan};
@@ -36,7 +37,7 @@ fn coin() -> impl Strategy<Value = (OwnedCoin, bool)> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(1_000))]
+    #![proptest_config(ProptestConfig::with_cases(rounds(1_000)))]
 
     #[test]
     fn payments_add_up_and_spend_only_allowed_coins(

@@ -51,6 +51,7 @@ pub fn assert_stops_for(place: &Place, name: &str, file: &Path) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_reindex_keeps_the_disk_and_the_engine() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

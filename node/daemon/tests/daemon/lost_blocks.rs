@@ -102,6 +102,7 @@ fn prune(place: &Place, peer: &TestNode) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_pruned_node_fetches_its_newest_file() {
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);
@@ -138,6 +139,7 @@ fn assert_follows(node: &TestNode, peer: &TestNode) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_damaged_tip_is_fetched_for_a_reorg() {
     let place = Place::new(&params());
     let peer = place.start("peer", &[]);

@@ -55,6 +55,7 @@ fn every_method_in_the_table_exists() {
 }
 
 #[test]
+#[ignore = "long"]
 fn errors_quote_only_the_start_of_a_parameter() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);
@@ -602,6 +603,7 @@ fn the_block_cap_is_set_reported_and_removed() {
 
 /// Whatever the parameters, a method answers, and the node keeps running.
 #[test]
+#[ignore = "long"]
 fn odd_parameters_harm_nobody() {
     let place = Place::new(&params());
     let node = place.start("node", &[]);

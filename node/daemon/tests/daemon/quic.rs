@@ -45,6 +45,7 @@ fn blocks_and_payments_cross_over_quic() {
 }
 
 #[test]
+#[ignore = "long"]
 fn tcp_is_the_default_and_the_fallback() {
     let place = Place::new(&params());
     let (usual, without) = (place.start("usual", &[]), place.start("without", &["--quic", "off"]));

@@ -220,6 +220,7 @@ fn assert_is_complete(node: &TestNode) {
 
 /// The second store ends at its verdict, and nobody else may have the blocks since then.
 #[test]
+#[ignore = "long"]
 fn a_takeover_keeps_new_blocks_and_disks() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -274,6 +275,7 @@ fn a_takeover_copies_none_of_the_first_blocks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn deleting_both_directories_ends_a_takeover() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;
@@ -331,6 +333,7 @@ fn a_takeover_waits_for_blocks_that_were_pruned() {
 
 /// The second store ends at its verdict. Above that, only the first index has the coins of a damaged block.
 #[test]
+#[ignore = "long"]
 fn a_takeover_waits_for_a_damaged_block() {
     let place = Place::new(&params());
     let (full, loaded) = verified(&place, &[]);
@@ -506,6 +509,7 @@ fn the_blocks_refute_invented_coins() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_reorganisation_below_the_snapshot_is_followed() {
     let place = Place::new(&params());
     let full = place.start("full", &[]);

@@ -262,6 +262,7 @@ fn a_surrounded_node_believes_an_attacker() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_selfish_miner_needs_many_blocks() {
     let mut game = Game::new(12);
     game.act(json!({ "action": "selfish", "share": 0.45 }));

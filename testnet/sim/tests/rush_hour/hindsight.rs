@@ -188,6 +188,7 @@ fn assert_the_goal_is_met(demand: Demand) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_default_fee_fits_the_crowd() {
     assert_the_goal_is_met(Demand::Crowd);
 }

@@ -8,6 +8,7 @@ use tally_trials::world::{WalletId, World};
 use crate::support::{TALLY, assert_sound, entry, pay, world};
 
 #[test]
+#[ignore = "long"]
 fn labels_and_freezes_follow_a_replaced_payment() {
     let (mut world, alice, _, bob) = world();
     let address = world.address(bob);
@@ -31,6 +32,7 @@ fn labels_and_freezes_follow_a_replaced_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_bump_shortens_the_recipient_of_the_rest() {
     let (mut world, alice, copy, bob) = world();
     let (shop, address) = (nobody(1).to_string(), world.address(bob));

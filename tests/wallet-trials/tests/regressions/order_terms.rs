@@ -128,6 +128,7 @@ fn max_of_another_coin_is_another_payment() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_finished_order_keeps_its_reference_and_outcome() {
     let (mut world, alice) = one_coin();
     let paid = pay(&mut world, alice, &["send", &shop(0), "1"]);

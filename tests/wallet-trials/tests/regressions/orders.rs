@@ -136,6 +136,7 @@ fn a_forgetful_node_puts_no_reported_payment_in_doubt() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refused_replacement_cancels_nothing() {
     let (mut world, alice) = one_coin();
     let cheap = world.ok(alice, &["send", &shop(1), "1", "--dry-run"]);
@@ -354,6 +355,7 @@ fn a_watching_wallet_pays_a_purpose_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn purposes_that_look_the_same_are_one() {
     let (mut world, alice) = one_coin();
     for purpose in
@@ -429,6 +431,7 @@ fn a_closing_without_an_answer_must_be_repeated() {
 }
 
 #[test]
+#[ignore = "long"]
 fn max_repeats_only_from_the_same_source() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

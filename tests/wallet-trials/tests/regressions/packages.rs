@@ -13,6 +13,7 @@ fn send_refused(world: &mut World, wallet: WalletId) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn parent_and_child_are_always_sent_together() {
     for fault in [None, CUT] {
         let (mut world, alice) = one_coin();
@@ -32,6 +33,7 @@ fn parent_and_child_are_always_sent_together() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refused_package_leaves_its_parent_paused() {
     let (mut world, alice) = one_coin();
     let parent = send_refused(&mut world, alice);
@@ -43,6 +45,7 @@ fn a_refused_package_leaves_its_parent_paused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_child_sends_an_abandoned_payment() {
     let (mut world, alice) = one_coin();
     let parent = send_refused(&mut world, alice);

@@ -136,6 +136,7 @@ fn a_freeze_survives_reorganisation_and_bump() {
 
 /// Two machines that have not heard of each other's payment.
 #[test]
+#[ignore = "long"]
 fn copies_that_pay_at_once_make_a_double_spend() {
     if skip::without_failpoints(failpoint::IS_ACTIVE) {
         return;

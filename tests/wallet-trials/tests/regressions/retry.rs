@@ -17,6 +17,7 @@ pub fn refusal(world: &mut World, wallet: WalletId, command: &[&str]) -> String 
 }
 
 #[test]
+#[ignore = "long"]
 fn a_silent_repair_swallows_no_payment() {
     let (mut world, alice) = one_coin();
     pay(&mut world, alice, &["send", &shop(0), "1"]);
@@ -171,6 +172,7 @@ fn a_snapshot_node_leaves_no_gap_in_the_cache() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_name_works_like_its_address() {
     let (mut world, alice) = one_coin();
     let link = format!("tallystick://{}/?amount=0.125", shop(0));

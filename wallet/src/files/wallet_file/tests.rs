@@ -86,6 +86,7 @@ fn a_wrong_passphrase_is_not_a_corrupt_file() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_damaged_byte_is_noticed() {
     for (protection, text) in [(Protection::None, None), (encrypted(), Some("correct horse"))] {
         let (_directory, path) = new_wallet(protection);

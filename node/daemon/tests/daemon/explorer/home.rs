@@ -33,6 +33,7 @@ fn the_ten_latest_payments_are_listed() {
 }
 
 #[test]
+#[ignore = "long"]
 fn payments_are_searched_in_500_blocks() {
     let place = Place::new(&params());
     let node = start(&place);

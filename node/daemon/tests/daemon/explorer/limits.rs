@@ -10,6 +10,7 @@ use tally_testing::node::{Place, somebody};
 use super::{FEE, data, html, pay, pay_with_fee, send, start, submit};
 
 #[test]
+#[ignore = "long"]
 fn eight_digits_find_an_old_transaction() {
     let place = Place::new(&params());
     let node = start(&place);

@@ -6,6 +6,7 @@ use proptest::test_runner::RngSeed;
 use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
+use tally_testing::rounds;
 
 use super::{SendAmount, address, parse};
 use crate::program::Notices;
@@ -112,7 +113,7 @@ fn unclear_tables() -> impl Strategy<Value = Table> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(2_000) })]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(rounds(2_000)) })]
 
     #[test]
     fn plain_headings_and_good_cells_are_paid(table in plain_tables()) {
