@@ -36,7 +36,7 @@ const COINS: usize = 10;
 const MATURITY: u32 = 10;
 
 /// How often the difficulty has doubled when a world with these settings begins.
-pub(super) fn doublings(settings: &Settings) -> u32 {
+pub fn doublings(settings: &Settings) -> u32 {
     FAST_BLOCKS.checked_div(settings.half_life_blocks).map_or(0, |most| most.clamp(1, DOUBLINGS))
 }
 
@@ -157,6 +157,3 @@ fn times(settings: &Settings) -> Vec<u32> {
     times.extend((1..=STEADY_BLOCKS).map(|block| time + block * spacing));
     times.split_off(1)
 }
-
-#[cfg(test)]
-mod tests;

@@ -40,7 +40,7 @@
 pub mod actions;
 mod attackers;
 mod controls;
-mod history;
+pub mod history;
 mod hosts;
 mod mining;
 pub mod people;

@@ -32,8 +32,8 @@ const FIRST_KEY: u64 = 10_000;
 const MAX_INPUTS: usize = 20;
 
 /// Encoded bytes of a payment with change, and of each coin that it spends.
-const PAYMENT_BYTES: usize = 108;
-const INPUT_BYTES: usize = 152;
+pub const PAYMENT_BYTES: usize = 108;
+pub const INPUT_BYTES: usize = 152;
 
 /// What somebody pays who is in no hurry, and how much more others pay.
 const FEE_RATE: FeeRate = FeeRate::from_notches_per_byte(2);
@@ -111,7 +111,7 @@ impl Person {
 }
 
 /// The people of a network, and last the miner.
-pub(super) fn people(count: usize, nodes: usize) -> Vec<Person> {
+pub fn people(count: usize, nodes: usize) -> Vec<Person> {
     let names = NAMES.into_iter().take(count).chain([MINER]);
     let person = |(number, name)| {
         let key = testing::key(FIRST_KEY + number as u64);
@@ -287,6 +287,3 @@ impl People {
         testing::spend(world.params(), &payer.key, coins, outputs)
     }
 }
-
-#[cfg(test)]
-mod tests;

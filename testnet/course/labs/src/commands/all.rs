@@ -34,14 +34,14 @@ pub struct AllArgs {
     pub json: bool,
 }
 
-struct Entry {
-    name: &'static str,
+pub struct Entry {
+    pub name: &'static str,
     /// Options of `--quick`.
     quick: &'static [&'static str],
 }
 
 /// All labs, in the order of `testnet lab list`. A new lab needs a line here.
-const LABS: &[Entry] = &[
+pub const LABS: &[Entry] = &[
     Entry { name: "worlds", quick: &["--seeds", "40"] },
     Entry { name: "gossip", quick: &["--worlds", "2"] },
     Entry { name: "latency", quick: &["--worlds", "8"] },
@@ -90,8 +90,8 @@ struct Ran {
 
 #[derive(Serialize)]
 struct Summary {
-    seed: u64,
-    quick: bool,
+    pub seed: u64,
+    pub quick: bool,
     pass: bool,
     failed: Vec<&'static str>,
     seconds: f64,
@@ -125,7 +125,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
 }
 
 impl Entry {
-    fn arguments(&self, args: &AllArgs) -> Vec<String> {
+    pub fn arguments(&self, args: &AllArgs) -> Vec<String> {
         let words = ["lab", self.name].into_iter().chain(if args.quick { self.quick } else { &[] }.iter().copied());
         let seed = args.seed.to_string();
         let options = match self.name {
@@ -167,6 +167,3 @@ fn print_result(ran: &Ran) -> Result<(), Error> {
     error.lines().try_for_each(|line| print_line(&format!("      {line}")))?;
     print_line(&format!("      repeat: {}", ran.command))
 }
-
-#[cfg(test)]
-mod tests;

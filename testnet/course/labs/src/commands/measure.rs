@@ -139,7 +139,7 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
 }
 
 /// The format of `--json`: the last row is the headline, and all rows follow.
-fn to_json(report: &LabReport) -> Value {
+pub fn to_json(report: &LabReport) -> Value {
     let named = |(name, value): &(&str, f64)| ((*name).to_owned(), json!(value));
     let result = |row: &Row| {
         let Row { measured, theory, interval, pass, .. } = row;
@@ -202,13 +202,13 @@ fn print_further_figures(report: &LabReport) -> Result<(), Error> {
     print_line("")
 }
 
-fn transposed(table: &[Vec<String>]) -> Vec<Vec<String>> {
+pub fn transposed(table: &[Vec<String>]) -> Vec<Vec<String>> {
     let columns = 0..table.first().map_or(0, Vec::len);
     columns.map(|column| table.iter().filter_map(|row| row.get(column).cloned()).collect()).collect()
 }
 
 /// Four significant digits.
-fn number(value: f64) -> String {
+pub fn number(value: f64) -> String {
     if value == f64::INFINITY {
         return "∞".to_owned();
     }
@@ -226,6 +226,3 @@ fn number(value: f64) -> String {
     };
     format!("{value:.digits$}")
 }
-
-#[cfg(test)]
-mod tests;

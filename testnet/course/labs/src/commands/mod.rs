@@ -1,12 +1,12 @@
 //! `testnet lab`: questions about networks, answered by the simulator. [`crate::simulated`] has the labs themselves.
 //! Here is the command line of each.
 
-mod all;
+pub mod all;
 mod balancer;
 mod bitflip;
 mod encodings;
-mod measure;
-mod plot;
+pub mod measure;
+pub mod plot;
 mod real;
 pub mod timings;
 mod worlds;
@@ -493,7 +493,7 @@ fn count(range: RangeInclusive<i64>) -> impl TypedValueParser<Value = usize> {
 }
 
 /// Subcommands that are not labs.
-const NO_LABS: [&str; 3] = ["list", "all", "replay"];
+pub const NO_LABS: [&str; 3] = ["list", "all", "replay"];
 
 /// Lists the subcommands, so that the names and descriptions of labs are in one place.
 fn list(json: bool) -> Result<(), Error> {

@@ -24,7 +24,7 @@ const STEPS: [f64; 3] = [1.0, 2.0, 5.0];
 const MARKS: f64 = 6.0;
 
 /// Converts values to positions in the drawing.
-struct Scale {
+pub struct Scale {
     axis: Axis,
     low: f64,
     high: f64,
@@ -33,7 +33,7 @@ struct Scale {
 }
 
 impl Scale {
-    fn new(axis: Axis, values: impl Iterator<Item = f64>, from: f64, to: f64) -> Scale {
+    pub fn new(axis: Axis, values: impl Iterator<Item = f64>, from: f64, to: f64) -> Scale {
         let usable = values.filter(|value| value.is_finite() && (!axis.logarithmic || *value > 0.0));
         let (low, high) = usable.fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), v| (low.min(v), high.max(v)));
         let (low, high) = if low > high { (0.1, 1.0) } else { (low, high) };
@@ -44,7 +44,7 @@ impl Scale {
     }
 
     /// The position of a value. A value outside of the axis is drawn at its end.
-    fn place(&self, value: f64) -> f64 {
+    pub fn place(&self, value: f64) -> f64 {
         let part = if self.axis.logarithmic {
             (value.max(self.low) / self.low).ln() / (self.high / self.low).ln()
         } else {
@@ -54,7 +54,7 @@ impl Scale {
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "a cast from f64 saturates, and an axis has few marks")]
-    fn marks(&self) -> Vec<f64> {
+    pub fn marks(&self) -> Vec<f64> {
         if self.axis.logarithmic {
             let tens = (self.low.log10().floor() as i32)..=(self.high.log10().ceil() as i32);
             let all = tens.flat_map(|exponent| STEPS.map(|step| step * 10f64.powi(exponent)));
@@ -246,6 +246,3 @@ fn label(value: f64) -> String {
     let rounded = (value * 1e6).round() / 1e6;
     format!("{rounded}")
 }
-
-#[cfg(test)]
-mod tests;

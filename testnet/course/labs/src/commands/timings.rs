@@ -186,7 +186,7 @@ fn time_block(first: &RealNode, last: &RealNode) -> Result<f64, Error> {
 }
 
 /// The place of a time on the logarithmic scale, from 0 to 1.
-fn place_of(seconds: f64) -> f64 {
+pub fn place_of(seconds: f64) -> f64 {
     (seconds.log10() - SCALE.0) / (SCALE.1 - SCALE.0)
 }
 
@@ -198,12 +198,12 @@ fn in_units(seconds: f64, units: &[(f64, &str)]) -> String {
     format!("{number:.*} {unit}", usize::from(number < 9.95))
 }
 
-fn short(seconds: f64) -> String {
+pub fn short(seconds: f64) -> String {
     in_units(seconds, &[(1.0, "s"), (1e-3, "ms"), (1e-6, "µs"), (1e-9, "ns")])
 }
 
 /// The same time in a world that is a billion times slower.
-fn slowed(seconds: f64) -> String {
+pub fn slowed(seconds: f64) -> String {
     let day = 86_400.0;
     in_units(
         seconds * 1e9,
@@ -242,6 +242,3 @@ fn draw(all: &[Timing]) -> String {
         &marks.map(|(seconds, text)| (place_of(seconds), text)),
     )
 }
-
-#[cfg(test)]
-mod tests;

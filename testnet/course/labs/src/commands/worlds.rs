@@ -205,6 +205,3 @@ fn print_world(summary: &Summary) -> Result<(), Error> {
     print_line(&format!("events    {}", summary.events))?;
     print_line(&format!("hash      {}", summary.log_hash))
 }
-
-#[cfg(test)]
-mod tests;

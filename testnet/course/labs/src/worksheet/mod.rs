@@ -2,8 +2,8 @@
 
 mod drawing;
 mod moment;
-mod paper;
-mod questions;
+pub mod paper;
+pub mod questions;
 
 use std::path::{Path, PathBuf};
 
@@ -89,7 +89,7 @@ fn topics(args: &WorksheetArgs) -> Vec<Topic> {
     Topic::ALL.into_iter().filter(is_wanted).collect()
 }
 
-fn make(args: &WorksheetArgs) -> Result<Vec<Sheet>, Error> {
+pub fn make(args: &WorksheetArgs) -> Result<Vec<Sheet>, Error> {
     let (language, topics) = (language(args), topics(args));
     let bar = progress_bar("sheets", args.copies.into(), false);
     let sheet = |number: u32| {
@@ -115,6 +115,3 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
         format!("{} exists and is not a worksheet that `testnet worksheet` made; it stays as it is", path.display());
     if is_ours { Ok(()) } else { Err(Error::other(message).with_hint("name another file")) }
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,13 +1,13 @@
 use std::sync::LazyLock;
 
 use clap::Parser;
+use tally_labs::worksheet::paper::{Paper, Sheet};
+use tally_labs::worksheet::questions::{Question, Topic};
+use tally_labs::worksheet::{WorksheetArgs, make};
+use tally_net::web::parse_url;
 use tally_primitives::units::Amount;
 use tally_sim::play::{Action, Play, Story};
 use tally_testnet_core::languages::Language;
-
-use super::paper::{Paper, Sheet};
-use super::questions::{Question, Topic};
-use super::{WorksheetArgs, make, parse_url};
 
 const URL: &str = "https://example.org/playground.html";
 /// The places of questions on a sheet with all topics.

@@ -1,4 +1,4 @@
-use super::{place_of, short, slowed};
+use tally_labs::commands::timings::{place_of, short, slowed};
 
 #[test]
 fn times_have_the_unit_that_fits() {

@@ -1,9 +1,8 @@
 //! The table of labs must match the command line.
 
 use clap::Args;
-
-use super::{AllArgs, LABS};
-use crate::commands::{LabArgs, NO_LABS};
+use tally_labs::commands::all::{AllArgs, LABS};
+use tally_labs::commands::{LabArgs, NO_LABS};
 
 fn command() -> clap::Command {
     LabArgs::augment_args(clap::Command::new("lab"))

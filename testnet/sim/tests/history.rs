@@ -1,10 +1,9 @@
 use tally_node_core::chain::Chain;
 use tally_node_core::testing;
 use tally_primitives::units::Timestamp;
-
-use crate::play::Settings;
-use crate::play::history::{doublings, make_history};
-use crate::play::people::people;
+use tally_sim::play::Settings;
+use tally_sim::play::history::{doublings, make_history};
+use tally_sim::play::people::people;
 
 /// The difficulty after the history, in units of the easiest.
 fn difficulty(settings: &Settings) -> f64 {

@@ -1,5 +1,5 @@
-use super::{Scale, draw, is_drawing};
-use crate::lab::{Axis, Plot, Point, Series};
+use tally_labs::commands::plot::{Scale, draw, is_drawing};
+use tally_labs::lab::{Axis, Plot, Point, Series};
 
 const LINEAR: Axis = Axis { label: "time", logarithmic: false };
 const LOGARITHMIC: Axis = Axis { label: "nodes", logarithmic: true };

@@ -1,5 +1,5 @@
-use super::{number, to_json, transposed};
-use crate::lab::{Drawing, LabReport, Row};
+use tally_labs::commands::measure::{number, to_json, transposed};
+use tally_labs::lab::{Drawing, LabReport, Row};
 
 fn report(passes: &[bool]) -> LabReport {
     let row = |pass: &bool| Row {

@@ -1,7 +1,6 @@
 use tally_node_core::testing;
 use tally_primitives::transaction::Output;
-
-use crate::play::people::{INPUT_BYTES, PAYMENT_BYTES};
+use tally_sim::play::people::{INPUT_BYTES, PAYMENT_BYTES};
 
 #[test]
 fn payments_have_the_expected_size() {
