@@ -1,9 +1,7 @@
 //! What the benchmarks work with: transactions, blocks and witnesses like those of a busy network. They are made without randomness, so that every run
 //! measures the same.
 //!
-//! This crate is the inside of the benchmarks. Its API may change in any version.
-//!
-//! It forbids itself to run anything that is measured: `benches/` and `src/bin/` do that (see README.md).
+//! This crate forbids itself to run anything that is measured: `benches/` and `src/bin/` do that (see README.md).
 //!
 //! - [`payment`], [`full_block`]: a typical transaction, and a block with as many of them as possible
 //! - [`Spend`]: policies with witnesses that satisfy them

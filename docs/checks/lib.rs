@@ -1,7 +1,5 @@
 //! Helpers for the tests that check the book and the style of the code.
 //!
-//! This crate is the inside of the tests. Its API may change in any version.
-//!
 //! The book itself is `docs/src` (mdBook); this crate builds no part of it. Its tests read the repository as text and run the built programs:
 //! `style` checks the prose and what CONTRIBUTING.md asks for, and `tests` the command lines and `docs/build`.
 //!

@@ -5,8 +5,6 @@
 //! code, and a program called `node` on the `PATH` would hide Node.js. They can still be built one by one, which is
 //! quicker for somebody who works on one of them.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! Only this crate may import all four. It **forbids** itself to do any of their work: it chooses one and passes the
 //! command line on.
 //!

@@ -2,8 +2,6 @@
 //! checks headers and filters itself, but needs one honest peer, and trusts the miners that the blocks with the most
 //! work are valid.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** any knowledge of the node's inside: it speaks JSON-RPC (`tally-rpc`) or the peer protocol
 //! (`tally-wire`), and imports no crate of the node. The library does not know the program around it: command line,
 //! questions, hints and exit codes are in [`program`] alone, and only few modules touch files or connections

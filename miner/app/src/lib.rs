@@ -1,9 +1,7 @@
 //! The miner. It gets work from a node or a pool, hashes it on all cores, hands in what it finds, and reports its
 //! progress.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
-//! It **forbids** itself a chain and consensus rules, which are the node's job, and files: all its settings are on the
+//! This crate **forbids** itself a chain and consensus rules, which are the node's job, and files: all its settings are on the
 //! command line. It never imports the node.
 //!
 //! The modules, lowest first. Each imports only from those listed before it.

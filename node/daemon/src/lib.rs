@@ -1,7 +1,5 @@
 //! The program `node`: it runs the node core with sockets, [its store](tally_node_store), JSON-RPC and a command line.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! The core makes the decisions, and this crate carries them out. So it **forbids** itself all decisions about
 //! consensus, relay or peers. It gives time and randomness to the core, and sends and stores what the core wants. Of
 //! all programs, only `tally` imports this crate, to run [`commands::main`].

@@ -1,8 +1,6 @@
 //! The program `testnet`: its arguments, and what it prints. [`tally_net`] runs the network, [`tally_room`] its control
 //! room, [`tally_class`] a class, and [`tally_labs`] the labs.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** to import the daemon, the wallet or the miner.
 //!
 //! | module | what it holds |

@@ -1,8 +1,6 @@
 //! The control room: a server for the page that shows a running network, and for the controls that the page and the
 //! subcommands send. The page itself and the state behind it are in [`tally_stage`].
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** to simulate: everything that it shows comes from real nodes.
 //!
 //! A module imports only from those above it in this table:

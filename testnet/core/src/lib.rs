@@ -2,8 +2,6 @@
 //! attack, and the sentences about them. The translations are here because refusals and the attack's story are
 //! sentences too.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** to know where the network is, or who shows it: sockets, processes, files, clocks and pages.
 //!
 //! A module imports only from those above it in this table:

@@ -1,8 +1,6 @@
 //! The stage: the page that shows a whole network, and the state behind it. A network of real processes drives it, and
 //! so does a simulated one.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** to know where the network is: sockets, processes, files and clocks. Whoever owns the network feeds the
 //! [`view_model::ViewModel`] with what the nodes tell, gives its events to the page, and carries out the page's
 //! controls.

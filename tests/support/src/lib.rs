@@ -1,8 +1,6 @@
 //! What the tests of all crates share. Each crate's tests depend on it, also to reuse the workspace's build (see `Cargo.toml`).
 //!
-//! This crate is the inside of the tests. Its API may change in any version.
-//!
-//! It **forbids** importing the rules, the node or the wallet: the tests of a small crate would wait for their build.
+//! This crate **forbids** importing the rules, the node or the wallet: the tests of a small crate would wait for their build.
 //!
 //! | module | what |
 //! |---|---|

@@ -1,8 +1,6 @@
 //! What the system tests in `tests/` share. They need more than Rust, or take too long for `cargo test --workspace`.
 //!
-//! This crate is the inside of the tests. Its API may change in any version.
-//!
-//! It **forbids** being imported by another crate.
+//! This crate **forbids** being imported by another crate.
 //!
 //! | module | what |
 //! |---|---|

@@ -1,7 +1,5 @@
 //! Sequences of wallet commands against the real node, in one process: what is true for single commands must be true for all of them together.
 //!
-//! This crate is the inside of the tests. Its API may change in any version.
-//!
 //! **Forbids** being imported: it is the only crate that may know the inside of both the node and the wallet.
 //!
 //! Commands that are each correct can still lose money in a sequence, and finding that takes thousands of random

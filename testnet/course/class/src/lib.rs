@@ -1,8 +1,6 @@
 //! The host of a class: people's phones and computers join a network. [`tally_class_core`] chooses their peers, and
 //! this crate has the connections. The phones' page is in the folder `page`.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** to import the control room, which imports this crate.
 //!
 //! A module imports only from those above it in this table:

@@ -1,8 +1,6 @@
 //! Examines a node that somebody else wrote, in any language: the examiner talks to it as its peers do, tries every
 //! rule, and says which one is broken.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! It plays the hostile peers itself. The honest ones are real `node` processes. This crate **forbids** itself
 //! everything that only our own node offers: what it knows of the student's node comes over the peer protocol.
 //!

@@ -1,7 +1,5 @@
 //! Labs: a question about networks, a theory that answers it, and an experiment that tests the theory.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! A simulation alone proves little, since a wrong model gives wrong figures with many digits. So every lab has a
 //! formula, most of them published ones, and fails if the experiment contradicts it. Each lab's file reads in the same
 //! order: the question and the formula at the top, what can be set, the experiment, and the row that compares both.

@@ -1,8 +1,6 @@
 //! The playground: a whole network in a web page. The page is the stage of the control room, and its network is
 //! simulated by this crate, compiled to a WebAssembly module.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** everything but its arguments: the module imports nothing, so it has no files, no sockets, no clock and
 //! no randomness of its own. The only way in and out is [`Playground::call`], which answers JSON with JSON.
 //!

@@ -2,8 +2,6 @@
 //! forwards frames between phones and nodes as if there were cables between them. So every phone has several peers, and
 //! news hop from phone to phone.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** sockets, clocks and the node: the owner brings connections and the time, and carries out what [`Class`]
 //! says. What nodes say to each other is encrypted, and passes through here as bytes.
 //!

@@ -1,8 +1,6 @@
 //! What runs in a phone that takes part in a class: a full node with its chain in memory, a wallet and a small miner.
 //! It is compiled to a WebAssembly module for the browser, and tests run the same code as it is.
 //!
-//! This crate is the inside of a program. Its API may change in any version.
-//!
 //! **Forbids** sockets, clocks and storage: the page brings what came through its WebSocket, the time, and the blocks
 //! that the browser kept.
 //!
