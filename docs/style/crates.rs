@@ -44,6 +44,16 @@ const BANS: &[Ban] = &[
     },
     Ban { importers: &["miner/"], forbidden: &["shared/consensus"], reason: "the rules are the node's job" },
     Ban {
+        importers: &["shared/primitives", "shared/consensus", "shared/wire"],
+        forbidden: &["shared/present"],
+        reason: "it is only the protocol",
+    },
+    Ban {
+        importers: &["shared/present"],
+        forbidden: &["shared/consensus", "shared/wire", "shared/meet", "shared/rpc", "shared/stratum"],
+        reason: "it needs only the primitives",
+    },
+    Ban {
         importers: &["miner/kernels", "shared/lanes"],
         forbidden: &["shared/primitives"],
         reason: "it hashes bytes, and does not know what they mean",
@@ -56,6 +66,7 @@ const BANS: &[Ban] = &[
     Ban {
         importers: &[
             "shared/primitives",
+            "shared/present",
             "shared/consensus",
             "shared/wire",
             "shared/meet",

@@ -46,12 +46,8 @@
 //! | [`printable`] | makes text from the network safe to print |
 //! | [`text`] | reads text files in the encodings that editors save |
 //! | `toml_mistake` | says in one line where a TOML file is wrong |
-//! | [`date`] | seconds since 1970 as a date |
 //! | [`units`] | [`units::Amount`], [`units::Height`], [`units::FeeRate`], [`units::Timestamp`] |
-//! | [`human`] | hash rates, durations and shortened ids, as people read and type them |
-//! | [`clocks`] | the machine's clock, a node's date and block time; ages |
 //! | [`encode`] | the one binary encoding, with limits |
-//! | [`fields`] | shows an encoded value field by field, up to the byte where it is wrong |
 //! | [`hash`] | block, transaction and lock hashes; SHA-256, SHA-256d, tagged hashes |
 //! | [`lattice_hash`] | a hash of a set that is cheap to update, for the set of coins |
 //! | [`merkle`] | Merkle root, mutation check, proofs |
@@ -61,18 +57,11 @@
 //! | [`spending`] | spending policies and witnesses |
 //! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signing |
 //! | [`block`] | the 80-byte header and the block; mining in a plain loop |
-//! | [`miner_name`] | the name that a miner leaves in its block |
 //! | [`filter`] | compact block filters (BIP 158): which locks a block may concern |
 //! | [`filter_commitment`] | what a coinbase says about the filters below it |
 //! | [`address`] | bech32m addresses |
-//! | [`names`] | names that somebody has given to addresses |
 //! | [`deployment`] | changes of the rules, and how a network decides about them |
 //! | [`params`] | networks and network files |
-//! | `payment_request` | payment links |
-//! | [`twins`] | networks that are taken for each other |
-//! | [`flow`] | what a picture of a transaction says: which output is change, which coins are drawn |
-//! | [`owners`] | the names of payers and recipients, where they are known |
-//! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
 
 #![warn(missing_docs)]
 #![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
@@ -80,26 +69,15 @@
 pub mod address;
 pub mod batch;
 pub mod block;
-pub mod clocks;
-pub mod conflict;
-pub mod date;
 pub mod deployment;
 pub mod encode;
-pub mod fields;
 pub mod filter;
 pub mod filter_commitment;
-pub mod flow;
 pub mod hash;
-pub mod human;
 pub mod keys;
 pub mod lattice_hash;
 pub mod merkle;
-pub mod miner_name;
-pub mod names;
-pub mod owners;
 pub mod params;
-#[doc(hidden)]
-pub mod payment_request;
 pub mod pow;
 pub mod printable;
 pub mod random;
@@ -109,5 +87,4 @@ pub mod text;
 #[doc(hidden)]
 pub mod toml_mistake;
 pub mod transaction;
-pub mod twins;
 pub mod units;

@@ -25,7 +25,7 @@
 //! | [`tally`] | the program that contains all others, and how it shows commands |
 //! | [`table`] | aligned columns of text |
 //! | `terminal` | what a terminal can do |
-//! | [`signs`] | coins and bars on a terminal, also without UTF-8 |
+//! | [`signs`] | drawings on a terminal without UTF-8 |
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`secret_output`] | closes an output file to other users before it gets a secret |

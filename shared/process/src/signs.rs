@@ -1,8 +1,6 @@
-//! The signs with which programs draw coins, chains and bars on a terminal.
+//! The ASCII signs that stand in for those of a drawing on a terminal without UTF-8.
 
 use std::borrow::Cow;
-
-use tally_primitives::flow::CoinState;
 
 use crate::terminal::has_unicode;
 
@@ -24,45 +22,6 @@ const ASCII: [(&str, char); 15] = [
     ("◆", '*'),
     ("▏▎▍▌▋▊▉", ' '),
 ];
-
-/// The sign of a coin. An unspent reward of a miner has its own.
-pub fn coin(state: CoinState, is_reward: bool) -> char {
-    match state {
-        CoinState::Unspent if is_reward => '*',
-        CoinState::Unspent => '●',
-        CoinState::Spent => '○',
-        CoinState::Waiting => '◌',
-        CoinState::Lost => '✗',
-    }
-}
-
-/// A bar that fills this share of so many columns, to an eighth of a column.
-pub fn bar(share: f64, columns: u8) -> String {
-    let filled =
-        (1..=8 * u16::from(columns)).filter(|eighth| f64::from(*eighth) - 0.5 < share * 8.0 * f64::from(columns));
-    let eighths = filled.count();
-    "█".repeat(eighths / 8) + ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
-}
-
-/// A fold, such as `──+26─`, is as wide as this many blocks.
-#[doc(hidden)]
-pub const FOLD_BLOCKS: usize = 3;
-
-/// One branch of a fork, as wide as `room` blocks of two columns. If the `longest` branch needs more, all shrink by
-/// the same factor and fold their lowest blocks. So the longer one is drawn longer.
-#[doc(hidden)]
-pub fn branch(sign: &str, blocks: usize, longest: usize, room: usize) -> String {
-    let block = format!("─{sign}");
-    let length = (blocks * room / longest.max(1)).max(FOLD_BLOCKS + 1);
-
-    let drawing = if blocks <= length {
-        block.repeat(blocks)
-    } else {
-        let shown = length - FOLD_BLOCKS;
-        format!("─{:─^5}{}", format!("+{}", blocks - shown), block.repeat(shown))
-    };
-    format!("{drawing:<width$}", width = 2 * room)
-}
 
 /// A drawing as the terminal can show it: in ASCII, unless the locale has UTF-8.
 pub fn shown(drawing: &str) -> Cow<'_, str> {

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use tally_present::names::{self, Name, Names};
+use tally_present::owners::Owners;
 use tally_primitives::address::Address;
-use tally_primitives::names::{self, Name, Names};
-use tally_primitives::owners::Owners;
 use tally_primitives::text;
 
 use crate::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replaced};

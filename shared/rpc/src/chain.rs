@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tally_present::miner_name::MinerName;
 use tally_primitives::address::Address;
 use tally_primitives::deployment::{Deployment, DeploymentState};
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, SetDigest, Txid};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::{CompactTarget, Target, Work};
 use tally_primitives::units::{Amount, Height};
 

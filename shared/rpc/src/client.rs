@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tally_present::clocks::Clocks;
+use tally_present::fate::{Found, TransactionFate};
 use tally_primitives::address::Address;
-use tally_primitives::clocks::Clocks;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
@@ -24,7 +25,6 @@ use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUt
 use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderInfo, TxOutSetInfo};
 use crate::cookie_scope::{CookieScope, is_this_machine};
 use crate::error::{INVALID_ADDRESS_OR_KEY, RpcError};
-use crate::fate::{Found, TransactionFate};
 use crate::jsonrpc::{Request, Response};
 use crate::mempool::{FeeEstimate, MempoolEntry, MempoolInfo, MempoolQueue};
 use crate::mining::{BlockTemplate, MiningInfo, OwnMiner, TemplateRequest};

@@ -24,10 +24,8 @@
 //! | [`token`] | tokens that expire, and the key for them |
 //! | [`rules`] | which rules a transaction or a block obeys, and why it is refused |
 //! | [`transaction`] | results about transactions |
-//! | [`fate`] | what a search finds, and what has become of a transaction |
 //! | `query` | reads what people type or paste into a search |
 //! | [`chain`] | results about blocks and the coin set |
-//! | `forks` | both sides of a fork, and what has become of its payments |
 //! | [`mempool`] | results about waiting transactions |
 //! | [`outbid`] | why a transaction is not in the next block |
 //! | [`mining`] | results about mining, and the block template |
@@ -52,10 +50,7 @@ pub mod client;
 pub mod cookie_scope;
 pub mod error;
 pub mod events;
-pub mod fate;
 pub mod fields;
-#[doc(hidden)]
-pub mod forks;
 pub mod jsonrpc;
 pub mod mempool;
 pub mod methods;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::{Header, MAX_BLOCK_SIZE};
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid, Wtxid};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::{CompactTarget, Target};
 use tally_primitives::units::{Amount, Height};
 

@@ -1,11 +1,11 @@
 //! Reads what somebody wants to see, for `tally show` and for the explorer's search. People copy it from pages, mails
 //! and our own output, with whatever is around it. The result is a page, or a plain text for the method `search`.
 
-use tally_primitives::payment_request::PaymentRequest;
+use tally_present::payment_request::PaymentRequest;
 use tally_primitives::printable::quoted;
 use tally_primitives::text::{hex_digits, plain_sign};
 
-use crate::fate::Found;
+use tally_present::fate::Found;
 
 /// The search needs this much of an id.
 const MIN_ID_DIGITS: usize = 4;

@@ -13,7 +13,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
-use tally_primitives::date;
+use tally_present::date;
 
 use crate::node_file;
 use crate::rights::Rights;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tally_net::files::Layout;
 use tally_net::network::{Clock, NodeState, Person};
 use tally_net::nodes::{Health, client_with};
-use tally_primitives::owners::Owners;
+use tally_present::owners::Owners;
 use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
 use tally_process::testnet::{Chain, LocalTestnet};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use tally_present::human::ShortId;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::human::ShortId;
 use tally_primitives::units::Height;
 use tally_stage::model::{Event, PaymentView};
 use tally_testnet_core::topology::node_name;

@@ -18,8 +18,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tally_present::human::ShortId;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
 
 use crate::answer::{Answer, Obstacles};

@@ -11,7 +11,7 @@
 
 use std::cmp::Reverse;
 
-use tally_primitives::flow::CROWD_MEMO;
+use tally_present::flow::CROWD_MEMO;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::keys::SecretKey;
 use tally_primitives::random::Random;

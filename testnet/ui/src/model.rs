@@ -3,10 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tally_present::flow::CoinState;
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
-use tally_primitives::flow::CoinState;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::merkle::MerkleProof;
 use tally_primitives::params::ChainId;

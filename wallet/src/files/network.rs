@@ -4,8 +4,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use tally_present::twins;
 use tally_primitives::params::{MAX_FILE_BYTES, Params, ParamsError};
-use tally_primitives::twins;
 use tally_process::files::{networks_beside, read_text};
 use tally_process::home::expand;
 

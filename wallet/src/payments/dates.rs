@@ -1,7 +1,7 @@
 //! A wallet shows all dates by the machine's clock, as it dates its own orders. The nodes of a local testnet have two
 //! other clocks.
 
-use tally_primitives::clocks::{BlockTime, Clocks, NodeDate};
+use tally_present::clocks::{BlockTime, Clocks, NodeDate};
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
 use tally_rpc::client::Client;

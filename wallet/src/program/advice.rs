@@ -3,8 +3,8 @@
 
 use std::fmt;
 
+use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 
 use crate::events::Advice;
 use crate::orders::OrderRef;

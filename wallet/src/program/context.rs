@@ -6,9 +6,9 @@ use std::time::Duration;
 use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
+use tally_present::names::{self, Name, Names};
+use tally_present::owners::Owners;
 use tally_primitives::address::{Address, AddressError};
-use tally_primitives::names::{self, Name, Names};
-use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::text::BYTE_ORDER_MARK;
 use tally_primitives::toml_mistake::TomlMistake;

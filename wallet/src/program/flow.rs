@@ -11,8 +11,9 @@
 //! └─►    0.00000260  fee
 //! ```
 
+use tally_present::drawing;
+use tally_present::flow::{self, CoinState};
 use tally_primitives::address::Address;
-use tally_primitives::flow::{self, CoinState};
 use tally_primitives::units::{Amount, Height};
 use tally_process::signs;
 
@@ -68,7 +69,7 @@ impl Flow {
         let count = if inputs.is_empty() { String::new() } else { counted(self.inputs.len(), "input") };
         let mut lines = vec![("     ".to_owned(), count + &self.remarks[0])];
         let add = |lines: &mut Vec<(String, String)>, branch: &str, row: &Row| {
-            let sign = row.state.map_or(' ', |state| signs::coin(state, row.is_reward));
+            let sign = row.state.map_or(' ', |state| drawing::coin(state, row.is_reward));
             lines.push((format!("{branch}{sign} "), format!("{:>width$}  {}", row.value, row.text)));
             let trunk = if branch.starts_with('└') { ' ' } else { '│' };
             lines.extend(row.address.as_ref().map(|address| (format!("{trunk}     "), address.to_string())));

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
-use tally_primitives::names::Name;
+use tally_present::names::Name;
 use tally_primitives::printable::one_line;
 use tally_process::arguments;
 use tally_process::files::is_missing;

@@ -50,11 +50,11 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Args, CommandFactory};
+use tally_present::names::Name;
+use tally_present::payment_request::UriError;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Name;
-use tally_primitives::payment_request::UriError;
 use tally_primitives::printable::one_line;
 use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;

@@ -1,8 +1,8 @@
 //! Recipients as people type them: a name, an address or a link, and an amount.
 
+use tally_present::payment_request::PaymentRequest;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
-use tally_primitives::payment_request::PaymentRequest;
 use tally_primitives::units::Amount;
 
 use super::options::parse_send_amount;

@@ -10,10 +10,10 @@ mod words;
 
 use std::path::Path;
 
-use tally_primitives::names::{Name, Names};
-use tally_primitives::owners::Owners;
+use tally_present::names::{Name, Names};
+use tally_present::owners::Owners;
+use tally_present::payment_request::PaymentRequest;
 use tally_primitives::params::Params;
-use tally_primitives::payment_request::PaymentRequest;
 use tally_primitives::transaction::DUST_LIMIT;
 use tally_process::shell;
 

@@ -1,6 +1,6 @@
 //! Tables. A pipe gets every cell in full, with one line for each row. A terminal gets a table that fits its width.
 
-use tally_primitives::human::ShortId;
+use tally_present::human::ShortId;
 use tally_process::table::Table;
 use tally_process::terminal::Size;
 use tally_process::wrap::{self, fill_lines};

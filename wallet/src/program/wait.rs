@@ -6,15 +6,15 @@ use std::{fmt, thread};
 
 use clap::{Args, value_parser};
 use serde::{Deserialize, Serialize};
-use tally_primitives::conflict::Outcome;
+use tally_present::conflict::Outcome;
+use tally_present::fate::{Rival, TransactionFate};
+use tally_present::miner_name::MinerName;
 use tally_primitives::hash::Txid;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::printable::one_line;
 use tally_primitives::units::Height;
 use tally_process::files::read_text;
 use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Client, ClientError};
-use tally_rpc::fate::{Rival, TransactionFate};
 
 use super::Notices;
 

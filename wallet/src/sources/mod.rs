@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use light::{LightClient, LightError, and};
 use serde_json::{Value, json};
+use tally_present::twins::explain_spelling;
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
-use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{Amount, Height};
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use tally_kernels::{BIP_320_MASK, Kernel, kernel};
-use tally_primitives::human::HashRate;
+use tally_present::human::HashRate;
 use tally_process::help::{self, Groups};
 
 const EXAMPLES: &str = "\

@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
-use tally_primitives::human::HashRate;
+use tally_present::drawing;
+use tally_present::human::HashRate;
 use tally_primitives::pow::Target;
 use tally_process::system::process_cpu_seconds;
 use tally_process::table::Table;
@@ -106,7 +107,7 @@ fn measure(args: &BenchArgs, show_progress: impl Fn(&str)) -> Result<Run, MinerE
         let (share, left) = (f64::from(done) / f64::from(all), (turn + 2 * LEAD) * (all - done));
         show_progress(&format!(
             "Measuring the hash rate  {:░<24}  {} s left",
-            signs::bar(share, 24),
+            drawing::bar(share, 24),
             left.as_secs() + 1
         ));
         clocks.push(clock());
@@ -325,7 +326,7 @@ fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
 
     let rivals: Vec<_> = rows.iter().filter(|row| row.threads == best.threads).collect();
     if rivals.len() > 1 && limit.is_none() {
-        let bar = |row: &Measured| signs::bar(row.mhs() / best.mhs(), 40);
+        let bar = |row: &Measured| drawing::bar(row.mhs() / best.mhs(), 40);
         lines.extend(rivals.iter().map(|row| format!("  {:<7} {:>6.1}  {}", row.kernel, row.mhs(), bar(row))));
         lines.push(String::new());
     }

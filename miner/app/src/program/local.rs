@@ -1,6 +1,6 @@
 //! `miner run --network local`: the nodes and people of the local testnet.
 
-use tally_primitives::names::Name;
+use tally_present::names::Name;
 use tally_process::testnet;
 use tally_rpc::client::Auth;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use serde::Deserialize;
 use serde_json::Value;
-use tally_primitives::human::ShortId;
+use tally_present::human::ShortId;
 use tally_primitives::params::Params;
 use tally_primitives::printable;
 use tally_process::files::{MAX_SMALL_BYTES, is_held, read_text};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use tally_node_core::chain::Chain;
 use tally_node_store::directory::SECOND_DIRECTORY;
-use tally_primitives::clocks::{BlockTime, Step};
+use tally_present::clocks::{BlockTime, Step};
 use tally_primitives::units::Height;
 use tally_process::files::{self, NewFile, Readers};
 

@@ -5,8 +5,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use tally_node_core::node::peers::connection::DisconnectReason;
 use tally_node_core::node::peers::peer::PeerId;
+use tally_present::twins::explain_spelling;
 use tally_primitives::params::Params;
-use tally_primitives::twins::explain_spelling;
 use tally_process::tally::commands_in;
 use tally_rpc::events::Event;
 

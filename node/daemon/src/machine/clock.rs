@@ -10,7 +10,7 @@ use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tally_node_core::input::WallClock;
-use tally_primitives::clocks::{Clocks, MachineTime, Step};
+use tally_present::clocks::{Clocks, MachineTime, Step};
 use tally_primitives::sync::lock;
 use tally_primitives::units::Timestamp;
 use tally_process::system::steady_clock;

@@ -3,8 +3,8 @@
 //! Horizontal positions are percentages. So a drawing can shrink to a narrow screen while its text keeps its size.
 
 use maud::{Markup, html};
+use tally_present::forks::{BlockLabel, Standing};
 use tally_primitives::units::Height;
-use tally_rpc::forks::{BlockLabel, Standing};
 
 use super::colours::Palette;
 use super::parts::{count, grouped};

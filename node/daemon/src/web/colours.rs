@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use tally_primitives::miner_name::MinerName;
+use tally_present::miner_name::MinerName;
 
 const HUES: usize = 10;
 

@@ -7,7 +7,7 @@
 use std::f64::consts::PI;
 
 use maud::{Markup, html};
-use tally_primitives::flow::{CoinState, rounded};
+use tally_present::flow::{CoinState, rounded};
 use tally_primitives::units::Amount;
 
 /// Heights and widths in pixels, as in `explorer.css`.

@@ -3,7 +3,6 @@
 mod addresses;
 mod amounts;
 mod bip340;
-mod fields;
 mod filters;
 mod known_answers;
 mod merkle;

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
+use tally_present::names::Names;
+use tally_present::owners::Owners;
 use tally_primitives::hash::LockHash;
-use tally_primitives::names::Names;
-use tally_primitives::owners::Owners;
 
 use super::read_text;
 

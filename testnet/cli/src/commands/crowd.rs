@@ -3,7 +3,7 @@
 use clap::{Args as ClapArgs, ValueEnum};
 use tally_net::files::Error;
 use tally_net::terminal::print_done;
-use tally_primitives::human::ShortId;
+use tally_present::human::ShortId;
 use tally_process::lines::say;
 use tally_process::tally::commands_in;
 use tally_testnet_core::answer::Answer;

@@ -1,10 +1,10 @@
 //! The race and its bill as lines of text.
 
-use tally_primitives::flow::CoinState;
+use tally_present::drawing;
+use tally_present::flow::CoinState;
+use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
-use tally_primitives::human::ShortId;
 use tally_primitives::units::Amount;
-use tally_process::signs;
 use tally_testnet_core::attack::bill::Bill;
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Verdict};
 use tally_testnet_core::languages::LocalizedMessage;
@@ -17,7 +17,7 @@ pub(super) fn draw_race(now: &AttackState, colours: Colours, columns: usize) -> 
     let has_won = now.verdict.as_ref().map(|verdict| verdict.double_spent);
 
     let mut lines = draw_chains(now, &branches(now, has_won), colours, columns);
-    let share = |part: f64| format!("{} % {}", percent(part), signs::bar(part, 10));
+    let share = |part: f64| format!("{} % {}", percent(part), drawing::bar(part, 10));
     let shares = format!("hash rate: honest {}  attacker {}", share(1.0 - now.terms.share), share(now.terms.share));
     lines.extend([format!("{}{}", " ".repeat(root(now).len()), shares.trim_end()), String::new()]);
 
@@ -126,7 +126,7 @@ const LABEL_COLUMNS: usize = 9;
 /// How many blocks fit between the label and the caption. Each takes two columns.
 fn room_for_blocks(now: &AttackState, [honest, hers]: &[Branch; 2], columns: usize) -> usize {
     let text = root(now).len() + LABEL_COLUMNS + honest.caption.len().max(hers.caption.len());
-    (columns.saturating_sub(text) / 2).max(signs::FOLD_BLOCKS + 2)
+    (columns.saturating_sub(text) / 2).max(drawing::FOLD_BLOCKS + 2)
 }
 
 /// Both chains, one above the other.
@@ -135,8 +135,9 @@ fn draw_chains(now: &AttackState, both: &[Branch; 2], colours: Colours, columns:
     let longest = honest.blocks.max(hers.blocks);
     let room = room_for_blocks(now, both, columns).min(longest);
 
-    let draw =
-        |branch: &Branch| format!("{}   {}", signs::branch(branch.sign, branch.blocks, longest, room), branch.caption);
+    let draw = |branch: &Branch| {
+        format!("{}   {}", drawing::branch(branch.sign, branch.blocks, longest, room), branch.caption)
+    };
 
     let root = root(now);
     let indent = " ".repeat(root.len());
@@ -194,7 +195,7 @@ fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [Strin
         None if now.chains.confirmations > 0 => (CoinState::Unspent, CoinState::Waiting),
         None => (CoinState::Waiting, CoinState::Waiting),
     };
-    let coin = |state, value: &Amount| format!("{} {}", signs::coin(state, false), value.short());
+    let coin = |state, value: &Amount| format!("{} {}", drawing::coin(state, false), value.short());
     let change = coins.change.map(|change| format!(", {} change", coin(payment, &change))).unwrap_or_default();
     let back: Vec<String> = coins.back.iter().map(|value| coin(conflict, value)).collect();
     let arrow = |corner: char, state, outputs: String, txid: Option<Txid>| {

@@ -4,8 +4,8 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tally_present::names::Names;
 use tally_primitives::address::Address;
-use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 use tally_testnet_core::topology;
 

@@ -27,7 +27,7 @@ use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
-use tally_primitives::date::utc;
+use tally_present::date::utc;
 use tally_process::files::{NewFile, beside, is_clutter, list_directory};
 use tally_process::shell;
 use tally_process::system::OpenOptionsExt;

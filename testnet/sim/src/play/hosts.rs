@@ -1,7 +1,7 @@
 //! The hosts of a world: first the nodes of the network, then a few spare hosts that run only during an attack.
 
 use tally_node_core::node::Node;
-use tally_primitives::miner_name::MinerName;
+use tally_present::miner_name::MinerName;
 use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::node_name;
 

@@ -50,8 +50,8 @@ pub mod story;
 mod summary;
 mod topology;
 
+use tally_present::miner_name::MinerName;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::random::Random;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height, Timestamp};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use tally_primitives::flow::{self, CoinState};
+use tally_present::flow::{self, CoinState};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Amount;
 use tally_testnet_core::coins::{Coin, CoinCounts, Maturity, UnlistedCoins};

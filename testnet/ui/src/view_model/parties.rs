@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use tally_present::flow;
 use tally_primitives::address::Address;
-use tally_primitives::flow;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Output;
 use tally_primitives::units::Amount;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use tally_present::owners;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::owners;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::events::RemovalReason;

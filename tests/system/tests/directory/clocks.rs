@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 use tally_benches::aged::{self, NIGHT_SECONDS};
 use tally_net::network::now_seconds;
-use tally_primitives::date::utc;
+use tally_present::date::utc;
 
 use super::shell::{Shell, eventually};
 

@@ -16,7 +16,7 @@ use core::str::FromStr;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::human::ShortId;
+use tally_present::human::ShortId;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::spending::{MAX_CHILDREN, MAX_DEPTH, MAX_NODES, SpendingPolicy};
 use tally_primitives::units::Height;

@@ -10,10 +10,10 @@ use core::fmt;
 use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::date;
+use tally_present::date;
+use tally_present::human::{YEAR_SECONDS, approximate_duration};
 use tally_primitives::encode::encoded_size;
 use tally_primitives::hash::{PreimageHash, Txid};
-use tally_primitives::human::{YEAR_SECONDS, approximate_duration};
 use tally_primitives::keys::{PublicKey, Signature};
 use tally_primitives::params::Params;
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};

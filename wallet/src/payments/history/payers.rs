@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use tally_present::names::Name;
+use tally_present::owners::Owners;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Name;
-use tally_primitives::owners::Owners;
 
 use crate::ledger::Entry;
 use crate::payments::Wallet;

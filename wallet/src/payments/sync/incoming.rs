@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::mem;
 
-use tally_primitives::conflict::{Conflict, Outcome};
+use tally_present::conflict::{Conflict, Outcome};
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;

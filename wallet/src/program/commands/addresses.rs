@@ -27,7 +27,7 @@ use crate::program::ids::{TypedCoin, TypedTxid};
 use crate::program::options::pasted;
 use crate::program::{Context, ProgramError, Result};
 use crate::sources::{NodesError, Scope};
-use tally_primitives::payment_request::PaymentRequest;
+use tally_present::payment_request::PaymentRequest;
 
 #[derive(Debug, Args)]
 pub struct AddressArgs {

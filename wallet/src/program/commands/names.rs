@@ -5,7 +5,7 @@
 
 use clap::Args;
 use serde_json::json;
-use tally_primitives::names::{Name, Names};
+use tally_present::names::{Name, Names};
 
 use super::Printed;
 use crate::files::replace::write_beside_wallet;

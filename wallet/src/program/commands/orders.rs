@@ -3,9 +3,9 @@
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
+use tally_present::names::Names;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 use tally_process::tally::examples_in;
 

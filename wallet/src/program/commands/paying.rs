@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use tally_present::flow::CoinState;
+use tally_present::names::Names;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
-use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Names;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;

@@ -3,17 +3,17 @@
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
+use tally_present::conflict::{Conflict, Outcome};
+use tally_present::fate::Rival;
+use tally_present::flow::CoinState;
+use tally_present::names::Name;
+use tally_present::owners::Owners;
 use tally_primitives::address::Address;
-use tally_primitives::conflict::{Conflict, Outcome};
 use tally_primitives::filter_commitment::FilterCommitment;
-use tally_primitives::flow::CoinState;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Name;
-use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::commands_in;
-use tally_rpc::fate::Rival;
 use tally_rpc::outbid::Outbid;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
 

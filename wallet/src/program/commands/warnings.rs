@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tally_present::names::Names;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::names::Names;
 use tally_primitives::transaction::OutPoint;
 
 use crate::orders::{Cancellation, Order, OrderId, Terms};

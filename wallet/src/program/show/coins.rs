@@ -6,8 +6,9 @@
 use std::cmp::Reverse;
 
 use serde_json::json;
+use tally_present::drawing;
+use tally_present::flow::CoinState;
 use tally_primitives::address::Address;
-use tally_primitives::flow::CoinState;
 use tally_primitives::units::{Amount, Height};
 use tally_process::signs;
 use tally_rpc::address::{AddressSummary, AddressUtxo};
@@ -167,7 +168,7 @@ fn list(source: &Source, owner: &str, address: &Address, summary: &AddressSummar
 
 fn row(coin: &AddressUtxo, tip: Height) -> [String; 4] {
     let state = if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting };
-    let sign = signs::coin(state, coin.coinbase && coin.height > Some(Height::GENESIS)).to_string();
+    let sign = drawing::coin(state, coin.coinbase && coin.height > Some(Height::GENESIS)).to_string();
     let origin = coin.height.map_or_else(|| "the mempool".to_owned(), |height| format!("block {height}"));
     [
         signs::shown(&sign).into_owned(),

@@ -1,8 +1,9 @@
 //! Both sides of the newest forks, drawn as the race of an attack is.
 
 use serde_json::json;
+use tally_present::drawing;
+use tally_present::forks::{Caption, Fork, Forks, Standing, Verdict};
 use tally_process::signs;
-use tally_rpc::forks::{Caption, Fork, Forks, Standing, Verdict};
 
 use super::blocks::with_arrows;
 use super::source::Source;
@@ -38,8 +39,8 @@ fn draw_branches(fork: &Fork) -> [String; 4] {
         Standing::LessWork | Standing::Invalid => "✗",
         Standing::EqualWork | Standing::Downloading | Standing::NotConnected => "□",
     };
-    let active = signs::branch("■", fork.active.length as usize, longest, room);
-    let other = signs::branch(other_sign, fork.other.length as usize, longest, room);
+    let active = drawing::branch("■", fork.active.length as usize, longest, room);
+    let other = drawing::branch(other_sign, fork.other.length as usize, longest, room);
 
     let root = format!("  #{} ", fork.root.height);
     let indent = " ".repeat(root.len());

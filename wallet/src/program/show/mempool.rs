@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use tally_primitives::clocks::NodeDate;
-use tally_primitives::flow::CROWD_MEMO;
+use tally_present::clocks::NodeDate;
+use tally_present::flow::CROWD_MEMO;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_process::signs;

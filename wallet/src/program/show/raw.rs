@@ -2,11 +2,11 @@
 
 use serde_json::json;
 use tally_consensus::RuleId;
+use tally_present::fate::Found;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::transaction::Transaction;
 use tally_process::signs;
-use tally_rpc::fate::Found;
 use tally_rpc::rules::{Known, Outcome, Refusal, RuleReport, Step};
 
 use super::blocks::summary;

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use tally_primitives::clocks::{Clocks, MachineTime};
-use tally_primitives::owners::Owners;
+use tally_present::clocks::{Clocks, MachineTime};
+use tally_present::owners::Owners;
 use tally_primitives::params::Params;
 use tally_process::lines;
 use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};

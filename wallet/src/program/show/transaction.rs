@@ -1,17 +1,18 @@
 //! A transaction with its coins, and one of these coins.
 
 use serde_json::json;
+use tally_present::clocks::BlockTime;
+use tally_present::conflict::Outcome;
+use tally_present::date;
+use tally_present::drawing;
+use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::flow::{CoinState, Role, is_commitment};
+use tally_present::owners::Owners;
 use tally_primitives::address::Address;
-use tally_primitives::clocks::BlockTime;
-use tally_primitives::conflict::Outcome;
-use tally_primitives::date;
-use tally_primitives::flow::{CoinState, Role, is_commitment};
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, Input, OutPoint};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::signs;
-use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use super::source::Source;
 use super::{Result, ShowError, Shown, short, way};
@@ -63,7 +64,7 @@ pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
         fate.transaction.outputs.get(index).ok_or_else(|| ShowError::NotFound(format!("there is no coin {coin}")))?;
 
     let (state, status) = picture.status_of(index);
-    let sign = signs::coin(state, picture.is_reward()).to_string();
+    let sign = drawing::coin(state, picture.is_reward()).to_string();
     let name = source.owners.of(&output.lock);
     let owner = name.map(|name| format!(" of {name}")).unwrap_or_default();
     let address = picture.address(output.lock);

@@ -3,10 +3,10 @@
 
 use std::time::{Duration, Instant};
 
+use tally_present::fate::Found;
 use tally_primitives::hash::Txid;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
-use tally_rpc::fate::Found;
 
 use super::source::Source;
 use super::{Result, ShowError, Shown, search, transaction};

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
+use tally_present::fate::TransactionFate;
 use tally_primitives::units::Height;
 use tally_process::testnet::{LocalNode, LocalTestnet};
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, Timeouts};
-use tally_rpc::fate::TransactionFate;
 use tally_rpc::network::Arrival;
 
 /// A frozen node must not hold up the picture for long.

@@ -1,7 +1,7 @@
 //! What the cells of a column look like, also if they are mistyped.
 
-use tally_primitives::names::Names;
-use tally_primitives::payment_request::PaymentRequest;
+use tally_present::names::Names;
+use tally_present::payment_request::PaymentRequest;
 
 use super::table::TableRow;
 use super::words::{CURRENCY, NOTCH, count_others, has_date, is_among, words};

@@ -1,9 +1,9 @@
 //! Finds the columns of a table by its headings and its cells.
 
+use tally_present::names::Names;
+use tally_present::owners::Owners;
+use tally_present::payment_request::PaymentRequest;
 use tally_primitives::address::Address;
-use tally_primitives::names::Names;
-use tally_primitives::owners::Owners;
-use tally_primitives::payment_request::PaymentRequest;
 
 use super::amount_column::find_amounts;
 use super::cells::{Column, is_known_name, is_other_unit, looks_like_address, looks_like_date, looks_like_number};

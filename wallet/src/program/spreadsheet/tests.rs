@@ -2,9 +2,9 @@ mod amount_column;
 mod columns;
 mod generated;
 
+use tally_present::names::Names;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
-use tally_primitives::names::Names;
 use tally_primitives::params::Params;
 
 use super::table::read_rows;

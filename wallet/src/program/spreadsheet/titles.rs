@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use tally_primitives::names::Names;
+use tally_present::names::Names;
 use tally_primitives::printable::one_line;
 
 use super::cells::{is_known_name, looks_like_address, looks_like_number};

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use tally_present::twins::explain_spelling;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::{Input, Transaction};
-use tally_primitives::twins::explain_spelling;
 use tally_primitives::units::{FeeRate, Height, Timestamp};
 use tally_process::lookup::look_up;
 use tally_process::proxy::{PATIENCE, ProxyAddress};

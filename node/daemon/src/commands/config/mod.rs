@@ -23,12 +23,12 @@ use tally_node_core::node::limits::{
 };
 use tally_node_store::StoreConfig;
 use tally_node_store::open::identity::genesis_in;
+use tally_present::human::HashRate;
+use tally_present::miner_name::MinerName;
+use tally_present::twins;
 use tally_primitives::address::Address;
-use tally_primitives::human::HashRate;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
-use tally_primitives::twins;
 use tally_process::files::{MAX_SMALL_BYTES, networks_beside, read_text};
 use tally_process::home::expand;
 use tally_process::server::ServerAddress;

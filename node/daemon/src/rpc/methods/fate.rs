@@ -6,13 +6,13 @@ use serde_json::Value;
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::store::StoreError;
 use tally_node_store::index::records::TransactionPlace;
-use tally_primitives::conflict::Conflict;
-use tally_primitives::flow;
+use tally_present::conflict::Conflict;
+use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::flow;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
-use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use super::json_of;
 use super::lookup::{Located, find};

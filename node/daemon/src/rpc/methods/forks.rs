@@ -9,9 +9,9 @@ use serde_json::Value;
 use tally_node_core::chain::index::{BlockIndex, Entry, EntryId};
 use tally_node_core::chain::store::BlockStatus;
 use tally_node_core::chain::{Chain, Tip};
+use tally_present::forks::{BlockLabel, Fork, Forks, Side, Standing};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_rpc::forks::{BlockLabel, Fork, Forks, Side, Standing};
 
 use super::json_of;
 use super::summaries::{BlockId, summary};

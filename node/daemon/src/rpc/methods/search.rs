@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use tally_node_store::read::scan::IdScan;
+use tally_present::fate::Found;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::printable::quoted;
@@ -11,7 +12,6 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::RpcError;
-use tally_rpc::fate::Found;
 
 use super::fate::locate;
 use super::json_of;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use tally_present::forks::BlockLabel;
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
-use tally_rpc::forks::BlockLabel;
 
 use super::chain::body;
 use crate::rpc::{Context, Result};

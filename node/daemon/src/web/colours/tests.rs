@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use tally_primitives::miner_name::MinerName;
+use tally_present::miner_name::MinerName;
 
 use super::Palette;
 

@@ -9,9 +9,9 @@ use tally_node_core::mempool::Entry;
 use tally_node_store::index::records::TransactionPlace;
 use tally_node_store::read::holdings::Holdings;
 use tally_node_store::read::query::View;
+use tally_present::names::Name;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::names::Name;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::{Amount, Height};
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use tally_node_core::chain::Chain;
+use tally_present::forks::Standing;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-use tally_rpc::forks::Standing;
 
 /// Why a block is not in the active chain: a sentence without its capital letter.
 pub(super) fn explanation(standing: Standing) -> &'static str {

@@ -2,9 +2,10 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_present::fields;
+use tally_primitives::encode;
 use tally_primitives::spending::Witness;
 use tally_primitives::transaction::Transaction;
-use tally_primitives::{encode, fields};
 
 use crate::web::parts::count;
 

@@ -6,12 +6,12 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::EntryId;
+use tally_present::forks::{BranchPayment, Caption, Fate, Fork, Forks, Standing, Verdict};
+use tally_present::miner_name::MinerName;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::chain::ChainTip;
-use tally_rpc::forks::{BranchPayment, Caption, Fate, Fork, Forks, Standing, Verdict};
 use tokio::sync::Mutex;
 
 use super::App;

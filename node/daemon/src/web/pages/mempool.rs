@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::mempool::Entry;
-use tally_primitives::flow::CoinState;
+use tally_present::flow::CoinState;
+use tally_present::owners::Owners;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::owners::Owners;
 use tally_primitives::units::{Amount, FeeRate, Height, Timestamp};
 use tokio::sync::Mutex;
 

@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_present::fate::Found;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode::decode_hex;
 use tally_primitives::transaction::Transaction;
-use tally_rpc::fate::Found;
 use tally_rpc::query::{Kind, Query};
 
 use super::App;

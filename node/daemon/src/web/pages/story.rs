@@ -3,16 +3,16 @@
 
 use maud::{Markup, html};
 use tally_node_store::index::records::fee;
+use tally_present::conflict::Outcome;
+use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::flow::{self, CoinState, Pile, Role};
+use tally_present::miner_name::MinerName;
+use tally_present::owners::Owners;
 use tally_primitives::address::Address;
-use tally_primitives::conflict::Outcome;
-use tally_primitives::flow::{self, CoinState, Pile, Role};
 use tally_primitives::hash::LockHash;
-use tally_primitives::miner_name::MinerName;
-use tally_primitives::owners::Owners;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Coin;
 use tally_primitives::units::{Amount, Height};
-use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 
 use crate::web::flow::{self as drawing, Row, Side};
 use crate::web::parts::{self, count};

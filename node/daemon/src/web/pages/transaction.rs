@@ -3,14 +3,14 @@
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_store::index::records::fee;
+use tally_present::conflict::Outcome;
+use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::flow::{self, Role};
 use tally_primitives::address::Address;
-use tally_primitives::conflict::Outcome;
-use tally_primitives::flow::{self, Role};
 use tally_primitives::hash::{BlockHash, SigHash, Txid, Wtxid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, FeeRate, Height};
-use tally_rpc::fate::{Rival, SpendStatus, Status, TransactionFate};
 use tally_rpc::outbid::Outbid;
 
 use super::story::Story;

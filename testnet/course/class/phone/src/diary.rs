@@ -1,9 +1,9 @@
 //! What has happened to this phone: its payments and blocks, what a reorg cost it, and what its node refused. The chain
 //! has most of it, so a page that is loaded again finds it there.
 
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 

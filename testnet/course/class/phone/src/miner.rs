@@ -2,9 +2,9 @@
 //! old one.
 
 use tally_node_core::node::Node;
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::pow::Target;
 use tally_primitives::units::Timestamp;
 

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block as Body;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_sim::play::{Play, Story};

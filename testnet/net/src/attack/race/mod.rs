@@ -11,8 +11,8 @@ use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use tally_present::human::HashRate;
 use tally_primitives::hash::Txid;
-use tally_primitives::human::HashRate;
 use tally_primitives::params::Params;
 use tally_primitives::units::FeeRate;
 use tally_process::files::FileLock;

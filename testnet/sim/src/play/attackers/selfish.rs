@@ -7,9 +7,9 @@
 
 use std::sync::Arc;
 
+use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::miner_name::MinerName;
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::SelfishPool;
 use tally_testnet_core::attack::formula::revenue;

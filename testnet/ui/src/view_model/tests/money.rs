@@ -1,6 +1,6 @@
 //! Payments and wallets.
 
-use tally_primitives::flow::CoinState;
+use tally_present::flow::CoinState;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};

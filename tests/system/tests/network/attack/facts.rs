@@ -6,7 +6,7 @@ use std::fs;
 use serde_json::{Value, json};
 use tally_net::files::Layout;
 use tally_net::network::Settings;
-use tally_primitives::flow::rounded;
+use tally_present::flow::rounded;
 use tally_primitives::units::Amount;
 use tally_rpc::client::Client;
 use tally_system::network::{Net, nodes};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use tally_present::names::Names;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::names::Names;
 use tally_primitives::units::Amount;
 
 use crate::ledger::saturating_sum;

@@ -1,7 +1,7 @@
 //! The rule for columns. Each table means 5 TALLY for Bob. `ALICE` and `BOB` stand for addresses, and `|` ends a line.
 
-use tally_primitives::names::Names;
-use tally_primitives::owners::Owners;
+use tally_present::names::Names;
+use tally_present::owners::Owners;
 use tally_primitives::params::Params;
 
 use super::{SendAmount, address, parse};

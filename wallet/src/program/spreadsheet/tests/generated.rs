@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use proptest::sample::{Index, select, subsequence};
 use proptest::test_runner::RngSeed;
-use tally_primitives::names::Names;
+use tally_present::names::Names;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
 use tally_testing::rounds;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use tally_node_core::chain::store::StoreError;
 use tally_node_store::Store;
+use tally_present::conflict::Conflict;
+use tally_present::forks::{BranchPayment, Fate, Payment, Standing, Unlisted};
+use tally_present::owners::Owners;
 use tally_primitives::block::Block;
-use tally_primitives::conflict::Conflict;
 use tally_primitives::hash::Txid;
-use tally_primitives::owners::Owners;
 use tally_primitives::transaction::Transaction;
-use tally_rpc::forks::{BranchPayment, Fate, Payment, Standing, Unlisted};
 
 use super::standing::standing_of;
 use crate::machine::task::blocking;

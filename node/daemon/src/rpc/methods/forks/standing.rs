@@ -4,8 +4,8 @@ use std::cmp::Ordering;
 
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::Entry;
+use tally_present::forks::Standing;
 use tally_primitives::hash::BlockHash;
-use tally_rpc::forks::Standing;
 
 /// Why the chain that ends with this block is not the active one.
 pub(crate) fn standing(chain: &Chain, end: &Entry) -> Standing {

@@ -4,10 +4,10 @@ use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::EntryId;
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::testing::{TestChain, branch_on, now, params, sealed};
+use tally_present::forks::Standing;
 use tally_primitives::block::Block;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
-use tally_rpc::forks::Standing;
 
 use super::{Branch, Comparison, compare, continues_tip, highest, other_ends};
 

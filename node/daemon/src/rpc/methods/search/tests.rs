@@ -1,5 +1,5 @@
+use tally_present::fate::Found;
 use tally_primitives::hash::Txid;
-use tally_rpc::fate::Found;
 
 use super::{Matches, ShortId};
 

@@ -2,12 +2,13 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_present::date;
+use tally_present::human::ShortId;
 use tally_primitives::block::Header;
+use tally_primitives::encode;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::human::ShortId;
 use tally_primitives::pow::Target;
 use tally_primitives::units::Height;
-use tally_primitives::{date, encode};
 
 use crate::web::parts::grouped;
 

@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_present::human::ShortId;
 use tally_primitives::hash::{MerkleRoot, Wtxid};
-use tally_primitives::human::ShortId;
 use tally_primitives::merkle;
 
 /// The widest row that is drawn. A larger tree shows only its top.

@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_present::forks::Fork;
+use tally_present::owners::Owners;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::owners::Owners;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
-use tally_rpc::forks::Fork;
 use tokio::sync::Mutex;
 
 use crate::rpc::Context;

@@ -1,7 +1,7 @@
 //! The last blocks as a chain, with the branches that forked from them, and the mempool as the next block.
 
 use maud::{Markup, html};
-use tally_rpc::forks::{BlockLabel, Fork, Standing};
+use tally_present::forks::{BlockLabel, Fork, Standing};
 
 use crate::web::chain::{self, Cell, Row};
 use crate::web::colours::Palette;

@@ -1,5 +1,5 @@
 use tally_node_core::testing::{TestChain, now};
-use tally_rpc::forks::Standing;
+use tally_present::forks::Standing;
 
 use super::standing_of;
 

@@ -9,12 +9,12 @@ use serde::{Deserialize, Deserializer};
 /// Hashes per second: a finite number that is not negative.
 ///
 /// ```
-/// use tally_primitives::human::HashRate;
+/// use tally_present::human::HashRate;
 ///
 /// let rate: HashRate = "1.5M".parse()?;
 /// assert_eq!(rate.per_second(), 1_500_000.0);
 /// assert_eq!(rate.to_string(), "1.50 MH/s");
-/// # Ok::<(), tally_primitives::human::HashRateError>(())
+/// # Ok::<(), tally_present::human::HashRateError>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub struct HashRate(f64);
@@ -153,7 +153,7 @@ const LARGE_NUMBERS: [(&str, f64); 4] = [("quadrillion", 1e15), ("trillion", 1e1
 /// The mean time between random events, which may be tiny or huge. A negative number or NaN counts as 0.
 ///
 /// ```
-/// use tally_primitives::human::mean_duration;
+/// use tally_present::human::mean_duration;
 ///
 /// assert_eq!(mean_duration(0.02), "0.02 s");
 /// assert_eq!(mean_duration(61.4), "61 s");
@@ -205,7 +205,7 @@ fn largest_unit(count_of: impl Fn(u64) -> u64) -> Option<(u64, &'static TimeUnit
 /// A way to shorten an id. The node's search and `tally show` accept every form of a hash.
 ///
 /// ```
-/// use tally_primitives::human::ShortId;
+/// use tally_present::human::ShortId;
 ///
 /// let hash = "00001f3a9c4e7b2d8a6f0c5e3b1d9a7f5c3e1b8d6a4f2c0e9b7d5a3f1c8e6b4d";
 /// assert_eq!(ShortId::WIDE.of(hash), "00001f3a9c…8e6b4d");

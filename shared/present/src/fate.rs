@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::address::{Address, AddressPrefix};
-use tally_primitives::conflict::Outcome;
-use tally_primitives::flow::{self, Parties, Pile, Role};
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::names::Names;
-use tally_primitives::owners::Owners;
 use tally_primitives::transaction::{Coin, OutPoint, Transaction};
 use tally_primitives::units::Height;
+
+use crate::conflict::Outcome;
+use crate::flow::{self, Parties, Pile, Role};
+use crate::names::Names;
+use crate::owners::Owners;
 
 /// One entry of `search`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,10 +3,10 @@
 use core::fmt;
 use core::str::FromStr;
 
-use crate::address::{Address, AddressError};
-use crate::params::Params;
-use crate::text::is_invisible;
-use crate::units::{Amount, AmountParseError};
+use tally_primitives::address::{Address, AddressError};
+use tally_primitives::params::Params;
+use tally_primitives::text::is_invisible;
+use tally_primitives::units::{Amount, AmountParseError};
 
 const SCHEME: &str = "tallystick:";
 

@@ -1,10 +1,10 @@
 use tally_primitives::hash::BlockHash;
-use tally_primitives::owners::Owners;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
 use super::{BlockLabel, BranchPayment, Fate, Fork, Payment, Side, Standing, Unlisted};
+use crate::owners::Owners;
 
 fn side(length: u32, hashes: u64) -> Side {
     let work: Work = format!("{hashes:064x}").parse().unwrap();

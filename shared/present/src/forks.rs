@@ -4,14 +4,15 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::conflict::Outcome;
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::human::large_number;
-use tally_primitives::miner_name::MinerName;
-use tally_primitives::owners::Owners;
 use tally_primitives::pow::Work;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
+
+use crate::conflict::Outcome;
+use crate::human::large_number;
+use crate::miner_name::MinerName;
+use crate::owners::Owners;
 
 /// More digits would not help to compare two amounts of work.
 const MAX_DECIMALS: usize = 9;

@@ -1,10 +1,10 @@
 //! Two transactions spend the same coin, and a chain can hold only one. What does that mean for the loser's recipients?
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::hash::LockHash;
+use tally_primitives::transaction::{Output, Transaction};
 
 use crate::flow::{self, Role};
-use crate::hash::LockHash;
-use crate::transaction::{Output, Transaction};
 
 /// What has become of the losing transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

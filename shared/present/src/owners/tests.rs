@@ -1,8 +1,9 @@
+use tally_primitives::address::Address;
+use tally_primitives::params::Params;
+use tally_primitives::spending::SpendingPolicy;
+
 use super::*;
-use crate::address::Address;
 use crate::flow::tests::paying;
-use crate::params::Params;
-use crate::spending::SpendingPolicy;
 
 fn lock(number: u32) -> LockHash {
     SpendingPolicy::Older(number).hash()

@@ -1,10 +1,11 @@
 //! An encoded value, field by field.
 
 use tally_primitives::encode::encode;
-use tally_primitives::fields::{self, Field};
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
+
+use crate::fields::{self, Field};
 
 fn coinbase() -> Vec<u8> {
     let output = Output { value: Amount::from_notches(5), lock: LockHash::from_bytes([0xab; 32]) };

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use tally_primitives::filter_commitment::FilterCommitment;
-use tally_primitives::flow::Pile;
 use tally_primitives::hash::{FilterHash, LockHash};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
 use super::{Status, TransactionFate};
+use crate::flow::Pile;
 
 /// A coinbase with a commitment, and then coins of 1, 2, … notches.
 fn reward_in_coins(count: u64) -> TransactionFate {

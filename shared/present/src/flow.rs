@@ -4,12 +4,12 @@ use core::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::filter_commitment::FilterCommitment;
+use tally_primitives::hash::LockHash;
+use tally_primitives::transaction::{Output, Transaction};
+use tally_primitives::units::{Amount, Height};
 
-use crate::filter_commitment::FilterCommitment;
-use crate::hash::LockHash;
 use crate::names::{Name, Names};
-use crate::transaction::{Output, Transaction};
-use crate::units::{Amount, Height};
 
 /// What has become of a coin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

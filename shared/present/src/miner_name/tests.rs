@@ -1,6 +1,7 @@
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Height;
+
 use super::{MAX_MINER_NAME_BYTES, MinerName};
-use crate::transaction::Transaction;
-use crate::units::Height;
 
 fn read(extra: &[u8]) -> Option<String> {
     MinerName::of_coinbase(&Transaction::coinbase(Height::new(7), extra, Vec::new())).map(String::from)

@@ -1,8 +1,9 @@
+use tally_primitives::hash::Txid;
+use tally_primitives::spending::{SpendingPolicy, Witness};
+use tally_primitives::transaction::{CURRENT_VERSION, Input, OutPoint};
+use tally_primitives::units::Height;
+
 use super::*;
-use crate::hash::Txid;
-use crate::spending::{SpendingPolicy, Witness};
-use crate::transaction::{CURRENT_VERSION, Input, OutPoint};
-use crate::units::Height;
 
 fn amount(text: &str) -> Amount {
     text.parse().unwrap()

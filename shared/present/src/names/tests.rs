@@ -1,5 +1,6 @@
+use tally_primitives::params::Params;
+
 use super::*;
-use crate::params::Params;
 
 fn address(byte: u8) -> Address {
     Address::new(Params::devnet().address_prefix, LockHash::from_bytes([byte; 32]))

@@ -4,12 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tally_primitives::hash::LockHash;
+use tally_primitives::transaction::{Output, Transaction};
+use tally_primitives::units::{Amount, Height};
+
 use crate::flow::{self, Parties, Role};
-use crate::hash::LockHash;
 use crate::miner_name::MinerName;
 use crate::names::{Name, Names};
-use crate::transaction::{Output, Transaction};
-use crate::units::{Amount, Height};
 
 /// The known owners of locks.
 #[derive(Clone, Debug, Default)]

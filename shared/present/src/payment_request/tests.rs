@@ -1,7 +1,7 @@
-use crate::address::Address;
-use crate::hash::LockHash;
-use crate::params::Params;
-use crate::units::Amount;
+use tally_primitives::address::Address;
+use tally_primitives::hash::LockHash;
+use tally_primitives::params::Params;
+use tally_primitives::units::Amount;
 
 use super::{PaymentRequest, UriError};
 

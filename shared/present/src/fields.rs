@@ -2,7 +2,7 @@
 //! finds the byte at which theirs differs.
 //!
 //! The names come from the types, which also say how to read on. So this works for every type, and cannot differ from
-//! [`encode`](crate::encode).
+//! [`encode`](tally_primitives::encode).
 
 use core::fmt::{self, Display};
 
@@ -307,3 +307,6 @@ impl<'de> Deserializer<'de> for &mut Walk<'_> {
         self.deserialize_tuple(length, visitor)
     }
 }
+
+#[cfg(test)]
+mod tests;

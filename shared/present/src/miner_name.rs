@@ -4,9 +4,9 @@
 use core::fmt;
 use core::str::FromStr;
 
-use crate::printable::is_misleading;
-use crate::serde_as_text;
-use crate::transaction::{COINBASE_HEIGHT_SIZE, Transaction};
+use tally_primitives::printable::is_misleading;
+use tally_primitives::serde_as_text;
+use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, Transaction};
 
 /// The longest name, in bytes. With height, slashes and extra nonce, the memo stays below rule TX-04's 100.
 pub const MAX_MINER_NAME_BYTES: usize = 64;

@@ -4,9 +4,9 @@
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-use crate::hash::BlockHash;
-use crate::params::{MAX_GENESIS_MESSAGE, Params};
-use crate::text::{is_invisible, plain_sign};
+use tally_primitives::hash::BlockHash;
+use tally_primitives::params::{MAX_GENESIS_MESSAGE, Params};
+use tally_primitives::text::{is_invisible, plain_sign};
 
 /// Whether two networks differ, but have the same genesis block. A signature covers its hash, and nothing else of a
 /// network, so each accepts the other's signed payments. (Nodes of one network may differ in ports, seeds and
@@ -128,3 +128,6 @@ fn first_letter(text: &str) -> String {
         Some(_) => format!("{letter} ({})", numbers.join(" ")),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::address::Address;
-use crate::hash::LockHash;
-use crate::toml_mistake::TomlMistake;
-use crate::units::Amount;
+use tally_primitives::address::Address;
+use tally_primitives::hash::LockHash;
+use tally_primitives::toml_mistake::TomlMistake;
+use tally_primitives::units::Amount;
 
 /// The most bytes of a file of names: about ten thousand lines.
 pub const MAX_FILE_BYTES: u64 = 1 << 20;

@@ -9,7 +9,7 @@
 //! On a public network they agree.
 //!
 //! ```
-//! use tally_primitives::clocks::{BlockTime, Clocks, MachineTime, NodeDate};
+//! use tally_present::clocks::{BlockTime, Clocks, MachineTime, NodeDate};
 //!
 //! let mut clocks = Clocks::at(MachineTime(10_000));
 //! clocks.ahead_seconds = 300;
@@ -22,9 +22,9 @@
 use core::fmt::{self, Display, Formatter};
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::units::Height;
 
 use crate::human::duration;
-use crate::units::Height;
 
 /// How far [`Clocks::date_of_block`] may be off. Miners' times are never exact, and not every block can have a step.
 const TOLERANCE_SECONDS: u32 = 30;
