@@ -3,12 +3,12 @@
 use divan::counter::{BytesCount, ItemsCount};
 use divan::{Bencher, black_box};
 use tally_benches::{MESSAGE, Spend, full_block, payment, secret_key};
-use tally_primitives::batch::SignatureBatch;
+use tally_primitives::arithmetic::batch::SignatureBatch;
+use tally_primitives::arithmetic::lattice_hash::LatticeHash;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::keys::{PublicKey, Signature};
-use tally_primitives::lattice_hash::LatticeHash;
 use tally_primitives::spending::SpendContext;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use tally_primitives::batch::SignatureBatch;
+use tally_primitives::arithmetic::batch::SignatureBatch;
 use tally_primitives::hash::SigHash;
 use tally_primitives::keys::{PublicKey, SecretKey, Signature};
 

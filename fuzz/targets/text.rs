@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tally_node_core::node::peers::bans::BanTarget;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
-use tally_primitives::text::decode;
+use tally_primitives::parsing::text::decode;
 use tally_rpc::jsonrpc::{Incoming, Response};
 use tally_wire::peer_address::PeerAddress;
 

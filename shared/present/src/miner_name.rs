@@ -4,7 +4,7 @@
 use core::fmt;
 use core::str::FromStr;
 
-use tally_primitives::printable::is_misleading;
+use tally_primitives::parsing::printable::is_misleading;
 use tally_primitives::serde_as_text;
 use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, Transaction};
 

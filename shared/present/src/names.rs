@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
-use tally_primitives::toml_mistake::TomlMistake;
+use tally_primitives::parsing::toml_mistake::TomlMistake;
 use tally_primitives::units::Amount;
 
 /// The most bytes of a file of names: about ten thousand lines.

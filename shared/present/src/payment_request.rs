@@ -5,7 +5,7 @@ use core::str::FromStr;
 
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
-use tally_primitives::text::is_invisible;
+use tally_primitives::parsing::text::is_invisible;
 use tally_primitives::units::{Amount, AmountParseError};
 
 const SCHEME: &str = "tallystick:";

@@ -6,7 +6,7 @@ use unicode_normalization::char::is_combining_mark;
 
 use tally_primitives::hash::BlockHash;
 use tally_primitives::params::{MAX_GENESIS_MESSAGE, Params};
-use tally_primitives::text::{is_invisible, plain_sign};
+use tally_primitives::parsing::text::{is_invisible, plain_sign};
 
 /// Whether two networks differ, but have the same genesis block. A signature covers its hash, and nothing else of a
 /// network, so each accepts the other's signed payments. (Nodes of one network may differ in ports, seeds and

@@ -8,9 +8,9 @@ use bech32::primitives::iter::{ByteIterExt, Fe32IterExt};
 use bech32::{Bech32m, Fe32, Hrp};
 
 use crate::hash::LockHash;
-use crate::printable::quoted;
+use crate::parsing::printable::quoted;
+use crate::parsing::text::joined;
 use crate::serde_as_text;
-use crate::text::joined;
 
 /// The only version of addresses so far.
 const VERSION: Fe32 = Fe32::Q;

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use tally_lanes::Prefix;
 
 use crate::encode::hex_bytes;
-use crate::printable::quoted;
+use crate::parsing::printable::quoted;
 
 /// Why a text is not a hash.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -88,7 +88,7 @@ hash_types! {
     LockHash forward;
     /// The SHA-256 of a secret preimage.
     PreimageHash forward;
-    /// The digest of a set's [`crate::lattice_hash::LatticeHash`].
+    /// The digest of a set's [`crate::arithmetic::lattice_hash::LatticeHash`].
     SetDigest forward;
     /// SHA-256d of a block's filter (see [`crate::filter`]).
     FilterHash reversed;

@@ -43,17 +43,14 @@
 //! |---|---|
 //! | [`random`] | pseudorandom numbers from a seed |
 //! | [`sync`] | locks a mutex after a panic too |
-//! | [`printable`] | makes text from the network safe to print |
-//! | [`text`] | reads text files in the encodings that editors save |
-//! | `toml_mistake` | says in one line where a TOML file is wrong |
+//! | [`parsing`] | helpers for text files and messages |
 //! | [`units`] | [`units::Amount`], [`units::Height`], [`units::FeeRate`], [`units::Timestamp`] |
 //! | [`encode`] | the one binary encoding, with limits |
 //! | [`hash`] | block, transaction and lock hashes; SHA-256, SHA-256d, tagged hashes |
-//! | [`lattice_hash`] | a hash of a set that is cheap to update, for the set of coins |
 //! | [`merkle`] | Merkle root, mutation check, proofs |
 //! | [`pow`] | compact targets, targets, work |
 //! | [`keys`] | BIP 340 keys and signatures |
-//! | [`batch`] | many signatures verified together |
+//! | [`arithmetic`] | for speed: many signatures verified together, and a hash of the UTXO set |
 //! | [`spending`] | spending policies and witnesses |
 //! | [`transaction`] | outpoints, inputs, outputs, transactions, coins; txid, wtxid, signing |
 //! | [`block`] | the 80-byte header and the block; mining in a plain loop |
@@ -67,7 +64,7 @@
 #![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
 
 pub mod address;
-pub mod batch;
+pub mod arithmetic;
 pub mod block;
 pub mod deployment;
 pub mod encode;
@@ -75,16 +72,12 @@ pub mod filter;
 pub mod filter_commitment;
 pub mod hash;
 pub mod keys;
-pub mod lattice_hash;
 pub mod merkle;
 pub mod params;
+pub mod parsing;
 pub mod pow;
-pub mod printable;
 pub mod random;
 pub mod spending;
 pub mod sync;
-pub mod text;
-#[doc(hidden)]
-pub mod toml_mistake;
 pub mod transaction;
 pub mod units;

@@ -10,14 +10,13 @@ use crate::address::{Address, AddressError, AddressPrefix, is_bitcoin_address, r
 use crate::block::{Block, Header};
 use crate::deployment::{Deployment, MAX_SIGNAL_BIT, RuleChange};
 use crate::hash::{BlockHash, MerkleRoot};
+use crate::parsing::printable::is_misleading;
+use crate::parsing::toml_mistake::TomlMistake;
 use crate::pow::{CompactTarget, Target};
-use crate::printable::is_misleading;
-use crate::toml_mistake::TomlMistake;
 use crate::transaction::{Output, Transaction};
 use crate::units::{Amount, Height};
 
 #[doc(inline)]
-pub use crate::toml_mistake::changed_sign;
 #[doc(hidden)]
 pub use long_file::check_long_file;
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::encode::shown;
 use crate::hash::{BlockHash, HashParseError};
-use crate::printable::quoted;
+use crate::parsing::printable::quoted;
 
 /// Why compact bits are not a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -6,7 +6,7 @@ use core::fmt;
 use serde::de::{DeserializeSeed, EnumAccess, Error, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::batch::SignatureBatch;
+use crate::arithmetic::batch::SignatureBatch;
 use crate::encode::{self, hex_bytes};
 use crate::hash::{HashTag, LockHash, PreimageHash, SigHash, sha256};
 use crate::keys::{KeyError, PublicKey, Signature, not_hex};

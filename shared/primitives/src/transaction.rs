@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::encode::{self, encode};
 use crate::hash::{BlockHash, HashTag, LockHash, SigHash, Txid, Wtxid, sha256d, sha256d_each};
 use crate::keys::{PublicKey, SecretKey};
-use crate::printable::quoted;
+use crate::parsing::printable::quoted;
 use crate::spending::{SpendingPolicy, Witness};
 use crate::units::{Amount, Height};
 

@@ -13,8 +13,8 @@ use clap::builder::{OsStr, PathBufValueParser, Resettable, StyledStr, TypedValue
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Command, CommandFactory, Error, FromArgMatches, Parser, ValueHint};
 use clap_complete::Shell;
-use tally_primitives::printable::{is_misleading, one_line};
-use tally_primitives::text::plain_hyphen;
+use tally_primitives::parsing::printable::{is_misleading, one_line};
+use tally_primitives::parsing::text::plain_hyphen;
 
 use crate::{help, home, lines, shell, spelling, tally};
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, path};
 
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 
 use crate::files::{
     FileLock, LockError, NewFile, beside, create_directory, is_missing, open_lock_file_of, read_replaced,

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use clap::builder::styling::Style;
 use clap::{Arg, Command};
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 
 use crate::table::Table;
 use crate::tally::{PROGRAMS, TALLY};

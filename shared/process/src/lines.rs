@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::io::{self, Write};
 
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 
 use crate::tally::commands_in;
 use crate::wrap;

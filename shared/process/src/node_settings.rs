@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use tally_primitives::printable::quoted;
-use tally_primitives::toml_mistake::{TomlMistake, key_of};
+use tally_primitives::parsing::printable::quoted;
+use tally_primitives::parsing::toml_mistake::{TomlMistake, key_of};
 use toml::Spanned;
 
 use crate::spelling::nearest;

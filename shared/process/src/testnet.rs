@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use tally_present::names::{self, Name, Names};
 use tally_present::owners::Owners;
 use tally_primitives::address::Address;
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 
 use crate::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replaced};
 use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 
 use serde::de::IgnoredAny;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 
 use crate::table;
 use crate::tally::{PROGRAMS, TALLY};

@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 
 use crate::error::{INVALID_PARAMETER, INVALID_PARAMS, RpcError, TYPE_ERROR, shorten_reason};
 use crate::jsonrpc::Params;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tally_primitives::printable::{quoted, start_of};
+use tally_primitives::parsing::printable::{quoted, start_of};
 
 /// The body is not JSON.
 pub const PARSE_ERROR: i32 = -32700;

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, Fingerprint};
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 
 /// The file's name in the data directory.
 pub const NODE_FILE: &str = "node.json";

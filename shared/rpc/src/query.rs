@@ -2,8 +2,8 @@
 //! and our own output, with whatever is around it. The result is a page, or a plain text for the method `search`.
 
 use tally_present::payment_request::PaymentRequest;
-use tally_primitives::printable::quoted;
-use tally_primitives::text::{hex_digits, plain_sign};
+use tally_primitives::parsing::printable::quoted;
+use tally_primitives::parsing::text::{hex_digits, plain_sign};
 
 use tally_present::fate::Found;
 

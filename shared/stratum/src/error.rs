@@ -1,7 +1,7 @@
 //! Why a request is refused, and why a line makes no sense.
 
 use serde_json::{Value, json};
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 
 /// The longest text from the other side that people get to see, in characters.
 pub(crate) const MAX_TEXT_CHARS: usize = 200;

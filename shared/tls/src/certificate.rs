@@ -14,7 +14,7 @@ use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, PrivateKeyDer, Serv
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError as Refusal, Error};
 use tally_primitives::hash::{Fingerprint, sha256};
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 use tally_process::files::{self, Readers};
 use webpki::EndEntityCert;
 

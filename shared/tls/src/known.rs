@@ -11,7 +11,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use tally_primitives::hash::Fingerprint;
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 use tally_process::files::{self, Readers};
 use tally_process::server::ServerAddress;
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 use tally_primitives::serde_as_text;
 
 #[cfg(feature = "noise")]

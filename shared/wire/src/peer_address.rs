@@ -5,7 +5,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 use tally_primitives::serde_as_text;
 
 use crate::identity::{NodeId, NodeIdParseError};

@@ -9,7 +9,7 @@ use anstyle::{AnsiColor, Style};
 use clap::builder::TypedValueParser;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_process::log::{Log, dropped_lines};
 use tally_process::table;
 use tally_process::tally::commands_in;

@@ -4,8 +4,8 @@ use core::fmt;
 use core::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::printable::is_misleading;
-use tally_primitives::text::{is_invisible, plain_sign};
+use tally_primitives::parsing::printable::is_misleading;
+use tally_primitives::parsing::text::{is_invisible, plain_sign};
 use unicode_normalization::UnicodeNormalization;
 
 const MAX_CHARACTERS: usize = 200;

@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::sha256d;
-use tally_primitives::text::{is_invisible, plain_hyphen};
+use tally_primitives::parsing::text::{is_invisible, plain_hyphen};
 
 const LINE_BYTES: usize = 32;
 const VERSION_BYTES: usize = 4;

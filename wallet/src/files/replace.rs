@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 use tally_process::files::{self, LockError, NewFile, beside, open_lock_file_of, sync_name};
 use zeroize::Zeroizing;
 

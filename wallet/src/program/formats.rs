@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
-use tally_primitives::text::{self, BYTE_ORDER_MARK};
+use tally_primitives::parsing::text::{self, BYTE_ORDER_MARK};
 use tally_process::secrets::unbuffered_input;
 use zeroize::Zeroizing;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use tally_primitives::hash::Txid;
-use tally_primitives::text::hex_digits;
+use tally_primitives::parsing::text::hex_digits;
 use tally_primitives::transaction::OutPoint;
 
 use super::table::TXID_DIGITS;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
 use tally_present::names::Name;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::arguments;
 use tally_process::files::is_missing;
 use tally_process::shell::{self, take_option};

@@ -55,7 +55,7 @@ use tally_present::payment_request::UriError;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::hash::Txid;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;
 use tally_process::testnet::LocalTestnet;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::lines::{self, draw_progress};
 use tally_process::tally::commands_in;

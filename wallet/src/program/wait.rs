@@ -10,7 +10,7 @@ use tally_present::conflict::Outcome;
 use tally_present::fate::{Rival, TransactionFate};
 use tally_present::miner_name::MinerName;
 use tally_primitives::hash::Txid;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::units::Height;
 use tally_process::files::read_text;
 use tally_process::testnet::LocalTestnet;

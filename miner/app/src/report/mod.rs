@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tally_kernels::chance;
 use tally_present::human::{self, HashRate};
 use tally_primitives::hash::BlockHash;
-use tally_primitives::printable::{self, one_line};
+use tally_primitives::parsing::printable::{self, one_line};
 use tally_primitives::units::Height;
 use tally_process::signs;
 

@@ -23,7 +23,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use tally_primitives::batch::SignatureBatch;
+use tally_primitives::arithmetic::batch::SignatureBatch;
 use tally_primitives::spending::Verify;
 
 use crate::chain::index::{BlockIndex, EntryId};

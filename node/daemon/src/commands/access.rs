@@ -8,7 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
 use tally_node_store::directory::permissions::act_as_owner;
 use tally_node_store::open::identity::belongs_to_node;
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 use tally_process::secret_output::SecretOutput;
 use tally_process::secrets::TypedSecret;
 use tally_process::{files, lines};

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle, TermLike};
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_primitives::sync::lock;
 use tally_process::log::{Log, dropped_lines};
 use tally_process::terminal::{Size, has_colours, is_capable};

@@ -19,7 +19,7 @@ use clap::{Arg, CommandFactory, Parser, Subcommand};
 use tally_node_core::chain::ids;
 use tally_node_store::index::records::INDEX_VERSION;
 use tally_node_store::snapshot::SNAPSHOT_VERSION;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_process::{arguments, lines, wrap};
 use tally_wire::version::PROTOCOL_VERSION;
 

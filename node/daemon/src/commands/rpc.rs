@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tally_present::human::ShortId;
 use tally_primitives::params::Params;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_process::files::{MAX_SMALL_BYTES, is_held, read_text};
 use tally_process::lines;
 use tally_process::server::rpc_url;

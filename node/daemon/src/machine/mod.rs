@@ -20,7 +20,7 @@ use tally_node_store::system::failpoint;
 use tally_node_store::system::open_files::MaxOpenFiles;
 use tally_node_store::system::refusal::is_refusal;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::files::{self, MAX_SMALL_BYTES, NewFile, Readers};
 use tally_process::system::raise_open_files;
 use tally_rpc::auth::{COOKIE_FILE, COOKIE_USER};

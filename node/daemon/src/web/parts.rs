@@ -13,7 +13,7 @@ use tally_present::flow::CoinState;
 use tally_present::human::ShortId;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::printable::is_misleading;
+use tally_primitives::parsing::printable::is_misleading;
 use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, RpcError};

@@ -1,7 +1,7 @@
 //! Schnorr signatures against the official vectors of BIP 340.
 
 use proptest::prelude::{any, proptest};
-use tally_primitives::batch::SignatureBatch;
+use tally_primitives::arithmetic::batch::SignatureBatch;
 use tally_primitives::hash::SigHash;
 use tally_primitives::keys::{KeyError, PublicKey, SecretKey, Signature};
 

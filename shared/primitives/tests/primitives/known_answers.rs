@@ -2,10 +2,10 @@
 //! book's examples, with which readers test programs of their own.
 
 use tally_primitives::address::Address;
+use tally_primitives::arithmetic::lattice_hash::LatticeHash;
 use tally_primitives::encode::{decode_hex, encode};
 use tally_primitives::hash::{BlockHash, HashTag, LockHash, PreimageHash, Txid, Wtxid, sha256, sha256d, tagged_hash};
 use tally_primitives::keys::{PublicKey, Signature};
-use tally_primitives::lattice_hash::LatticeHash;
 use tally_primitives::merkle;
 use tally_primitives::params::Params;
 use tally_primitives::spending::{Preimage, SpendingPolicy, Witness};

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io::{self, Seek};
 use std::path::Path;
 
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 
 /// For a file that has only a few lines, such as a key, a mark or a file of `/proc`.
 pub const MAX_SMALL_BYTES: u64 = 1 << 20;

@@ -11,7 +11,7 @@ use tally_net::files::{Error, FIRST_OWNERS, Layout};
 use tally_net::network::{self};
 use tally_net::nodes::{our_processes, require_ended};
 use tally_net::terminal::{confirm, print_json, print_line};
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::files::{FileLock, is_held};
 use tally_process::lines::say;
 use tally_process::shell;

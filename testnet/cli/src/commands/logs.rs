@@ -9,7 +9,7 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_net::files::{Error, logs};
 use tally_net::terminal::print_line;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 
 use super::{CommonArgs, nodes, parse_node};
 

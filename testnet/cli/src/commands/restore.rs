@@ -11,7 +11,7 @@ use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopp
 use tally_net::network::{self, Programs, Settings};
 use tally_net::nodes::our_processes;
 use tally_net::terminal::{confirm, print_done};
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::files::FileLock;
 use tally_process::lines::say;
 use tally_room::access;

@@ -18,7 +18,7 @@ use tally_net::network::{Clock, NodeState, Person};
 use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::sha256;
 use tally_primitives::params::Params;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;

@@ -21,7 +21,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::terminal::Interrupts;
 use tally_present::human::ShortId;
 use tally_primitives::hash::LockHash;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::log::Log;
 use tally_process::{arguments, threads};
 use tally_web::site::SiteUrl;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use tally_primitives::block::Header;
 use tally_primitives::encode::encode;
 use tally_primitives::hash::BlockHash;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Timestamp;

@@ -63,7 +63,11 @@ impl Answer {
                     let _ = write!(text, "\n             {what:9}{text_of}");
                 }
                 for line in output {
-                    let _ = write!(text, "\n             it says  {}", tally_primitives::printable::one_line(line));
+                    let _ = write!(
+                        text,
+                        "\n             it says  {}",
+                        tally_primitives::parsing::printable::one_line(line)
+                    );
                 }
                 text
             }

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use serde_json::{Value, json};
 use tally_present::human::ShortId;
 use tally_primitives::hash::{Txid, Wtxid};
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::transaction::Transaction;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_wire::{InventoryItem, Message};

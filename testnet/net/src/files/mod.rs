@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tally_primitives::printable::one_line;
-use tally_primitives::text;
+use tally_primitives::parsing::printable::one_line;
+use tally_primitives::parsing::text;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, LockError, Readers, WatchedFile, is_held, is_lock_file, open_lock_file};
 use tally_process::home::usual_testnet;

@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_launch::NodeProcess;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::files::is_held;
 use tally_process::system::{End, ending_signal, signal};

@@ -1,6 +1,6 @@
 //! Takes a running network back to a saved one. Its nodes start again at the same addresses.
 
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_testnet_core::topology::node_name;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::thread;
 
 use tally_primitives::hash::BlockHash;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::pow::Work;
-use tally_primitives::printable::one_line;
 use tally_primitives::units::Height;
 use tally_process::threads;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_system::network::{Net, outcome};
 use tally_system::require;
 use tally_testing::isolated;

@@ -5,8 +5,8 @@ use tally_primitives::address::Address;
 use tally_primitives::encode::{self, DecodeError};
 use tally_primitives::hash::{HashTag, LockHash, SigHash};
 use tally_primitives::keys::SecretKey;
+use tally_primitives::parsing::text::hex_digits;
 use tally_primitives::spending::{SpendContext, SpendingPolicy, Witness};
-use tally_primitives::text::hex_digits;
 use tally_primitives::units::Height;
 
 static MESSAGE_TAG: HashTag = HashTag::new("tallystick/message");

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::mem;
 
 use bip39::{Language, Mnemonic};
-use tally_primitives::text::BYTE_ORDER_MARK;
+use tally_primitives::parsing::text::BYTE_ORDER_MARK;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use zeroize::Zeroizing;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize, Serializer};
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::printable::is_misleading;
+use tally_primitives::parsing::printable::is_misleading;
 use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{AddressTransaction, AddressUtxo};

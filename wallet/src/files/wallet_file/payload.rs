@@ -7,7 +7,7 @@ use std::ops::{Deref, Range};
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
-use tally_primitives::text;
+use tally_primitives::parsing::text;
 use tally_process::files::read_rest;
 use zeroize::Zeroizing;
 

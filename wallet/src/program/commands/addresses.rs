@@ -10,7 +10,7 @@ use serde::{Serialize, Serializer};
 use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint};
 use tally_primitives::units::{Amount, AmountParseError};
 use tally_process::terminal::{Size, has_unicode, is_capable};

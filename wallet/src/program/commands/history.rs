@@ -8,7 +8,7 @@ use clap::{Args, ValueEnum};
 use serde::Serialize;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
-use tally_primitives::text::BYTE_ORDER_MARK;
+use tally_primitives::parsing::text::BYTE_ORDER_MARK;
 use tally_primitives::units::{Amount, Height};
 
 use super::{Printed, look, to_json};

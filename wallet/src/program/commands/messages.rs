@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
-use tally_primitives::text::{self, BYTE_ORDER_MARK};
+use tally_primitives::parsing::text::{self, BYTE_ORDER_MARK};
 use tally_process::files::read_input;
 
 use super::Printed;

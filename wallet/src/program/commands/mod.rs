@@ -39,7 +39,7 @@ use std::io::{self, IsTerminal};
 
 use serde::Serialize;
 use tally_primitives::hash::Txid;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_process::tally::commands_in;
 use tally_process::wrap;
 

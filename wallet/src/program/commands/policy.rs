@@ -11,7 +11,7 @@ use serde_json::json;
 use tally_primitives::address::Address;
 use tally_primitives::hash::PreimageHash;
 use tally_primitives::keys::PublicKey;
-use tally_primitives::printable::is_misleading;
+use tally_primitives::parsing::printable::is_misleading;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};

@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde::Serialize;
+use tally_primitives::encode;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::keys::{PublicKey, SecretKey};
 use tally_primitives::params::Params;
+use tally_primitives::parsing::text;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Amount;
-use tally_primitives::{encode, text};
 use tally_process::shell;
 use tally_process::tally::examples_in;
 use zeroize::Zeroizing;

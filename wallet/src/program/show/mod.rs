@@ -20,7 +20,7 @@ use serde_json::Value;
 use tally_present::fate::Found;
 use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
-use tally_primitives::printable;
+use tally_primitives::parsing::printable;
 use tally_primitives::units::Height;
 use tally_process::testnet::{FindError, elsewhere};
 use tally_process::{lines, wrap};

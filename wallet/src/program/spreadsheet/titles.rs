@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use tally_present::names::Names;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 
 use super::cells::{is_known_name, looks_like_address, looks_like_number};
 use super::table::{SEPARATORS, Table, TableRow, read_rows};

@@ -1,7 +1,7 @@
 //! What a change set says about the UTXO set: which coins have changed, and the count, sum and hash of all coins.
 //!
 //! **A hash of the set** ([`CoinSetHash`]) is the same for the same coins, in whatever order they were made. Nobody can
-//! choose coins so that two different sets have the same hash (see [`tally_primitives::lattice_hash`]). So a coin set
+//! choose coins so that two different sets have the same hash (see [`tally_primitives::arithmetic::lattice_hash`]). So a coin set
 //! from elsewhere is the right one if its hash and its count are. Its holder must see to it that no coin is in it
 //! twice.
 //!
@@ -14,8 +14,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 use rayon::iter::ParallelIterator;
 use rayon::slice::ParallelSlice;
 use serde::{Deserialize, Serialize};
+use tally_primitives::arithmetic::lattice_hash::LatticeHash;
 use tally_primitives::hash::SetDigest;
-use tally_primitives::lattice_hash::LatticeHash;
 use tally_primitives::sync::lock;
 use tally_primitives::transaction::{Coin, OutPoint};
 use tally_primitives::units::Amount;

@@ -12,7 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 use tally_primitives::serde_as_text;
 use tally_primitives::units::Timestamp;
 

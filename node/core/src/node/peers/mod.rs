@@ -17,7 +17,7 @@ pub(crate) mod ping;
 use std::net::{IpAddr, SocketAddr};
 
 use tally_primitives::hash::BlockHash;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::units::Timestamp;
 use tally_wire::limits::RateLimit;
 use tally_wire::peer_address::Target;

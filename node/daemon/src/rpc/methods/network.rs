@@ -10,7 +10,7 @@ use tally_node_core::node::peers::operator::ManualPeerError;
 use tally_node_core::node::peers::peer::{Direction, PeerId, PeerInfo as CorePeer, Role};
 use tally_node_store::directory::BANS_FILE;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 use tally_primitives::units::Timestamp;
 use tally_rpc::arguments::Arguments;
 use tally_rpc::error::{

@@ -7,7 +7,7 @@ use tally_node_store::read::scan::IdScan;
 use tally_present::fate::Found;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
-use tally_primitives::printable::quoted;
+use tally_primitives::parsing::printable::quoted;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 use tally_rpc::arguments::Arguments;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash};
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_primitives::units::{Amount, Height};
 use unicode_security::skeleton;
 

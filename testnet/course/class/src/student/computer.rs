@@ -20,7 +20,7 @@ use tally_present::miner_name::MinerName;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
-use tally_primitives::printable::one_line;
+use tally_primitives::parsing::printable::one_line;
 use tally_process::files::FileLock;
 use tally_process::shell;
 use tally_process::system::{CommandExt, End, signal};

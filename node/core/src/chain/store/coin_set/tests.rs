@@ -12,7 +12,7 @@ fn coin(txid: u8, index: u32, value: u64, height: u32, coinbase: bool) -> (OutPo
     (OutPoint { txid: Txid::from_bytes([txid; 32]), index }, Coin { output, height: Height::new(height), coinbase })
 }
 
-/// Computed in Python from the papers, as the vectors of `tally_primitives::lattice_hash` are, over
+/// Computed in Python from the papers, as the vectors of `tally_primitives::arithmetic::lattice_hash` are, over
 /// `b"\x11" * 32 + pack("<I", 7) + pack("<Q", 5000000000) + b"\x22" * 32 + pack("<I", 9) + b"\x01"`.
 #[test]
 fn a_known_coin() {

@@ -3,8 +3,8 @@
 
 use core::fmt;
 
-use crate::printable::{quoted, start_of};
-use crate::text::explain_sign;
+use crate::parsing::printable::{quoted, start_of};
+use crate::parsing::text::explain_sign;
 
 /// Enough for the list of all fields that a network file may have.
 const MAX_MESSAGE_CHARACTERS: usize = 400;
@@ -55,7 +55,7 @@ pub fn key_of(line: &str) -> Option<&str> {
 }
 
 /// Explains a mistake in the syntax of a TOML file by a curly quote or a no-break space in the same line.
-pub fn changed_sign(text: &str, error: &toml::de::Error) -> Option<String> {
+fn changed_sign(text: &str, error: &toml::de::Error) -> Option<String> {
     let start = error.span().filter(|_| toml::Deserializer::parse(text).is_err())?.start;
     let line = text.get(..start)?.rfind('\n').map_or(0, |end| end + 1);
     explain_sign(text[line..].lines().next()?)
