@@ -63,7 +63,7 @@ fn write_blocks(dir: &Path, params: &Arc<Params>, miner: LockHash, blocks: u32) 
 pub fn command(tally: &Path, dir: &Path, words: &str) -> Command {
     let mut command = Command::new(tally);
     // Without a home directory, the network is not listed among the user's.
-    tally_launch::without_settings(&mut command).env("HOME", dir.join("no-home"));
+    tally_local::launch::without_settings(&mut command).env("HOME", dir.join("no-home"));
     command.args(words.split(' ')).env("TALLY_TESTNET_DIR", dir).stdin(Stdio::null());
     command
 }

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use tally_class_core::words::{self, Question, ToPhone, VERSION};
-use tally_launch::until;
 use tally_phone::view::View;
 use tally_phone::{Out, Phone, Start};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
 use tally_primitives::units::Amount;
+use tally_process::waiting::until;
 use tungstenite::{Message, WebSocket};
 
 use crate::tools::{Failure, Usage};

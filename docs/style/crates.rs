@@ -80,7 +80,7 @@ const BANS: &[Ban] = &[
             "testnet/course/class/core",
             "testnet/course/class/phone",
         ],
-        forbidden: &["shared/process", "shared/launch", "shared/tls", "shared/quic", "shared/web", "testnet/net"],
+        forbidden: &["shared/process", "shared/local", "shared/tls", "shared/quic", "shared/web", "testnet/net"],
         reason: "it has no I/O",
     },
     Ban {

@@ -3,8 +3,9 @@
 
 use clap::Command;
 use clap::error::ErrorKind;
+use tally_local::testnet;
+use tally_process::shell;
 use tally_process::tally::TALLY;
-use tally_process::{shell, testnet};
 use tally_rpc::methods::Method;
 
 /// The words of a command line after `tally`.

@@ -11,12 +11,12 @@ use clap::Parser;
 use serde_json::{Value, json};
 use tally_benches::phones::{Tab, measure_chain};
 use tally_benches::tools::{Failure, Usage, exit_code, median, node_program};
-use tally_launch::relay::RelayProcess;
-use tally_launch::until;
+use tally_local::relay::RelayProcess;
 use tally_phone::view::View;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, sha256};
 use tally_primitives::params::Params;
+use tally_process::waiting::until;
 
 const EXAMPLES: &str = "\
 Examples:

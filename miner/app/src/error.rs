@@ -3,8 +3,8 @@
 use std::fmt::Display;
 
 use tally_kernels::EngineError;
+use tally_local::testnet::FindError;
 use tally_primitives::address::AddressError;
-use tally_process::testnet::FindError;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::FORBIDDEN;
 

@@ -11,6 +11,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Found, Job, Report};
+use tally_local::own_node::OwnNode;
 use tally_primitives::address::Address;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{LockHash, MerkleRoot, Wtxid};
@@ -19,13 +20,12 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_primitives::{encode, merkle};
 use tally_process::lines;
-use tally_process::server::parse_rpc_url;
 use tally_rpc::address::AddressValidity;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
-use tally_rpc::own_node::OwnNode;
+use tally_rpc::url::parse_rpc_url;
 
 use crate::error::MinerError;
 use crate::source::{Event, Offer, Purpose, RETURN_PAUSE, SourceEvents, Submission, WorkSource, random, spawn};

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
-use tally_process::home::TESTNET_VARIABLE;
+use tally_local::testnet::TESTNET_VARIABLE;
+use tally_local::testnet::{LOCK_FILE, NETWORK_FILE};
 use tally_process::system::open_output;
-use tally_process::testnet::{LOCK_FILE, NETWORK_FILE};
 use tally_testing::until;
 use tempfile::TempDir;
 

@@ -14,8 +14,6 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tally_primitives::params::Params;
-
 use crate::system::{
     DirBuilderExt, OpenOptionsExt, close_to_others, inherit_owner, is_locked, replace_file, sync_directory, when_free,
 };
@@ -221,22 +219,6 @@ pub fn remove_if_there(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Most files that [`networks_beside`] reads, and the largest.
-const MAX_BESIDE: usize = 100;
-const MAX_BESIDE_BYTES: u64 = 1 << 20;
-
-/// The network files in the directory of a file that have the same ending, each with its path.
-pub fn networks_beside(path: &Path) -> impl Iterator<Item = (String, Params)> + use<> {
-    let entries = list_directory(directory_of(path)).into_iter().flatten().map(|entry| entry.path());
-    let alike: Vec<PathBuf> = entries.filter(|other| other.extension() == path.extension()).collect();
-    alike.into_iter().take(MAX_BESIDE).filter_map(|path| {
-        // Opening a pipe would wait for its other end.
-        let text = path.is_file().then(|| read_text(&path, MAX_BESIDE_BYTES).ok())??;
-        let params = Params::from_toml(&text).ok()?;
-        Some((path.display().to_string(), params))
-    })
-}
-
 /// `path` with `suffix` appended to the name.
 pub fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
@@ -244,7 +226,8 @@ pub fn beside(path: &Path, suffix: &str) -> PathBuf {
     path.with_file_name(name)
 }
 
-fn directory_of(path: &Path) -> &Path {
+/// The directory of a file, also of one that is named without any.
+pub fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 

@@ -14,18 +14,5 @@ pub fn expand(path: &Path) -> PathBuf {
     }
 }
 
-/// The variable that names the directory of the local testnet.
-pub const TESTNET_VARIABLE: &str = "TALLY_TESTNET_DIR";
-
-/// The directory of the local testnet, if nobody names one. In the repository it is the one of the script `testnet/up`.
-pub fn usual_testnet() -> PathBuf {
-    usual_testnet_in(Path::new(""))
-}
-
-pub(crate) fn usual_testnet_in(parent: &Path) -> PathBuf {
-    let of_the_script = parent.join("testnet").join("data");
-    if of_the_script.is_dir() { of_the_script } else { parent.join("testnet-data") }
-}
-
 #[cfg(test)]
 mod tests;

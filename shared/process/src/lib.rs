@@ -2,8 +2,7 @@
 //! are asked to.
 //!
 //! **Forbids** that a program ends or stops because nobody reads its lines, and that it prints text from the network without
-//! making it safe. This crate knows nothing about chains, wallets and nodes except the names of their programs and
-//! of a node's settings, and where a local testnet keeps its files.
+//! making it safe. This crate knows nothing about chains, wallets, nodes and testnets except the names of their programs.
 //!
 //! One crate does this for all programs, because four copies would have different faults. `shared/primitives` cannot
 //! hold it, since that crate forbids I/O. Programs print through `lines`: `println!` panics if its reader has gone.
@@ -16,7 +15,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`shell`] | quotes words of commands that people copy |
-//! | [`home`] | `~` in paths, and the usual directory of a local testnet |
+//! | [`home`] | `~` in paths |
 //! | `waiting` | asks again and again, up to a time limit |
 //! | [`system`] | what Unix and Windows do differently |
 //! | `secrets` | asks for passwords (feature `secrets`) |
@@ -30,10 +29,8 @@
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
 //! | [`secret_output`] | closes an output file to other users before it gets a secret |
 //! | [`help`] | the layout of `-h` and `--help` |
-//! | `spelling` | which known word a mistyped one means |
-//! | [`node_settings`] | the keys of a node's configuration file, and its mistakes |
+//! | [`spelling`] | which known word a mistyped one means |
 //! | [`arguments`] | the command line and the environment |
-//! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`threads`] | starts threads on a system that may refuse them |
 //! | [`lookup`] | looks up the names of hosts and of network interfaces |
 //! | `signals` | Ctrl-C, SIGTERM and SIGHUP (feature `signals`) |
@@ -55,7 +52,6 @@ pub mod lines;
 pub mod listen;
 pub mod log;
 pub mod lookup;
-pub mod node_settings;
 #[cfg(feature = "proxy")]
 pub mod proxy;
 pub mod secret_output;
@@ -67,14 +63,13 @@ pub mod shell;
 #[cfg(feature = "signals")]
 pub mod signals;
 pub mod signs;
-mod spelling;
+pub mod spelling;
 pub mod system;
 pub mod system_manager;
 pub mod table;
 pub mod tally;
 #[doc(hidden)]
 pub mod terminal;
-pub mod testnet;
 pub mod threads;
 #[doc(hidden)]
 pub mod waiting;

@@ -33,9 +33,9 @@
 //! | [`network`] | results about peers |
 //! | [`address`] | results about addresses, which wallets ask for |
 //! | [`events`] | chain events, and how to subscribe to them |
+//! | `url` | the URL of a node, as people write it (feature `client`) |
 //! | `cookie_scope` | which servers get a node's cookie (feature `client`) |
 //! | `client` | the blocking client (feature `client`) |
-//! | `own_node` | finds the node that the user runs on this machine (feature `client`) |
 //! | `testing` | blocks that tests mine themselves (feature `testing`) |
 
 #![warn(missing_docs)]
@@ -59,8 +59,6 @@ pub mod network;
 pub mod node_file;
 pub mod node_log;
 pub mod outbid;
-#[cfg(feature = "client")]
-pub mod own_node;
 #[doc(hidden)]
 pub mod query;
 pub mod rights;
@@ -70,6 +68,8 @@ pub mod stratum;
 pub mod testing;
 pub mod token;
 pub mod transaction;
+#[cfg(feature = "client")]
+pub mod url;
 
 #[cfg(test)]
 mod tests;

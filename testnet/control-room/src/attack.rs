@@ -6,13 +6,13 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tally_launch::until;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Clock, Programs};
 use tally_net::nodes::{end_child, end_ours};
 use tally_primitives::sync::lock;
 use tally_process::system::CommandExt;
 use tally_process::threads;
+use tally_process::waiting::until;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::{AttackState, formula};
 use tally_testnet_core::refusal::Refusal;

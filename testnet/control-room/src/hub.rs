@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use tally_local::testnet::{Chain, LocalTestnet};
 use tally_net::files::Layout;
 use tally_net::network::{Clock, NodeState, Person};
 use tally_net::nodes::{Health, client_with};
 use tally_present::owners::Owners;
 use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
-use tally_process::testnet::{Chain, LocalTestnet};
 use tally_rpc::client::{Auth, Client};
 use tally_stage::model::{Event, WalletView};
 use tally_stage::view_model::{Setup, ViewModel};

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use tally_local::testnet::NODE_LOCK_FILE;
 use tally_process::files::{FileLock, is_held, remove_empty_directory};
 use tally_process::system::{End, replace_file, resume, signal};
-use tally_process::testnet::NODE_LOCK_FILE;
 
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
@@ -124,7 +124,7 @@ fn end_run(layout: &Layout) -> Result<usize, Error> {
     for name in node_names(layout)? {
         // After a move, a node has the old path on its command line. It stops by itself.
         let lock = layout.node_dir(&name).join(NODE_LOCK_FILE);
-        tally_launch::until(NODE_LIMIT, PAUSE, || (!is_held(&lock)).then_some(()));
+        tally_process::waiting::until(NODE_LIMIT, PAUSE, || (!is_held(&lock)).then_some(()));
         remove_traces(layout, &name);
     }
     for path in layout.files_of_run() {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Parser;
-use tally_process::home::TESTNET_VARIABLE;
+use tally_local::testnet::TESTNET_VARIABLE;
 use tempfile::TempDir;
 
 /// The only variables that a program inherits. The last two are for backtraces and coverage; it needs the others to run.

@@ -6,11 +6,12 @@ use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tally_launch::{NodeProcess, NotReady, until};
+use tally_local::launch::{NodeProcess, NotReady};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
+use tally_process::waiting::until;
 use tally_rpc::auth;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::node_file::NodeFile;
@@ -143,7 +144,7 @@ impl TestNode {
         settings: &[(&str, &str)],
     ) -> Self {
         let data_dir = place.data_dir(name);
-        let mut command = tally_launch::run(program, &place.network, &data_dir);
+        let mut command = tally_local::launch::run(program, &place.network, &data_dir);
         command.args(more).env("TALLY_LOG", "debug").envs(settings.iter().copied());
         let process = start(place, name, command);
         let nowhere: SocketAddr = "127.0.0.1:1".parse().unwrap();

@@ -7,7 +7,7 @@ use std::env;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
-use tally_launch::build::programs_beside;
+use tally_local::build::programs_beside;
 use tally_primitives::sync::lock;
 
 /// The folder with these programs. The first test that needs a program lets cargo bring it up to date, and the others wait for that.

@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::relay::RelayProcess;
+use tally_local::relay::RelayProcess;
 use tally_net::files::Layout;
 use tally_net::network::State;
 use tally_process::system::{End, signal};

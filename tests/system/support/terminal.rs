@@ -21,9 +21,9 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tally_docs::console::{self, ANYTHING, Step};
 use tally_docs::example::{self, Marks};
 use tally_docs::markdown::Fence;
-use tally_launch::until;
 use tally_net::routers::Namespace;
 use tally_process::shell;
+use tally_process::waiting::until;
 use tally_testing::isolated::{command_with_search, place_below_no_testnet};
 use tempfile::{NamedTempFile, TempDir};
 

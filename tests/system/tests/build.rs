@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tally_docs::manifest::Manifest;
-use tally_launch::build::cargo;
+use tally_local::build::cargo;
 
 /// The libraries that a selection of packages needs, each with its features.
 fn libraries(selection: &[&str]) -> BTreeSet<String> {

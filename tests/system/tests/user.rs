@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::until;
+use tally_process::waiting::until;
 use tally_system::network::PATIENCE;
 use tally_testing::isolated::{command_with_search, directory_below_no_testnet};
 use tally_testing::programs::path_of;

@@ -1,10 +1,10 @@
-//! Writes the [list of addresses](tally_process::testnet::address_list) of a person of the local testnet.
+//! Writes the [list of addresses](tally_local::testnet::address_list) of a person of the local testnet.
 
 use std::path::Path;
 use std::{fs, io};
 
+use tally_local::testnet::address_list::{self, ENDING, HEADING, MAX_LOCKS};
 use tally_process::files::beside;
-use tally_process::testnet::address_list::{self, ENDING, HEADING, MAX_LOCKS};
 
 use super::replace::{check_place, skip_mark, write_quickly};
 use super::wallet_file::FileError;

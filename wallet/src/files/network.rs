@@ -4,9 +4,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use tally_local::network_files::networks_beside;
 use tally_present::twins;
 use tally_primitives::params::{MAX_FILE_BYTES, Params, ParamsError};
-use tally_process::files::{networks_beside, read_text};
+use tally_process::files::read_text;
 use tally_process::home::expand;
 
 use super::wallet_file::Mark;

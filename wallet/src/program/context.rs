@@ -6,6 +6,8 @@ use std::time::Duration;
 use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
+use tally_local::own_node::OwnNode;
+use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_present::names::{self, Name, Names};
 use tally_present::owners::Owners;
 use tally_primitives::address::{Address, AddressError};
@@ -15,13 +17,11 @@ use tally_primitives::parsing::toml_mistake::TomlMistake;
 use tally_process::files::{beside, create_directory};
 use tally_process::home::expand;
 use tally_process::proxy::ProxyAddress;
-use tally_process::server::rpc_url;
-use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_process::{arguments, shell};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::Auth;
 use tally_rpc::cookie_scope::CookieScope;
-use tally_rpc::own_node::OwnNode;
+use tally_rpc::url::rpc_url;
 use tally_wire::peer_address::PeerAddress;
 
 use super::event_printer::print_events;

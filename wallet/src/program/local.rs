@@ -4,13 +4,13 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
+use tally_local::testnet::{self, LocalTestnet, elsewhere};
 use tally_present::names::Name;
 use tally_primitives::parsing::printable::one_line;
 use tally_process::arguments;
 use tally_process::files::is_missing;
 use tally_process::shell::{self, take_option};
 use tally_process::system::is_own;
-use tally_process::testnet::{self, LocalTestnet, elsewhere};
 
 use super::args::{Arguments, Command};
 use super::context::{Config, Context, ContextError, default_wallet};

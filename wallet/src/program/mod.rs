@@ -50,6 +50,7 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Args, CommandFactory};
+use tally_local::testnet::LocalTestnet;
 use tally_present::names::Name;
 use tally_present::payment_request::UriError;
 use tally_primitives::address::{Address, AddressError};
@@ -58,7 +59,6 @@ use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable::one_line;
 use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;
-use tally_process::testnet::LocalTestnet;
 use tally_process::{arguments, lines, shell};
 
 use crate::contracts::ContractError;

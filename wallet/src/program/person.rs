@@ -5,9 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
+use tally_local::testnet::{self, LocalTestnet};
 use tally_primitives::params::Params;
 use tally_process::files::is_missing;
-use tally_process::testnet::{self, LocalTestnet};
 use tally_rpc::cookie_scope::is_this_machine;
 
 use super::context::{Config, RpcEntry};

@@ -6,6 +6,7 @@ use std::{fmt, thread};
 
 use clap::{Args, value_parser};
 use serde::{Deserialize, Serialize};
+use tally_local::testnet::LocalTestnet;
 use tally_present::conflict::Outcome;
 use tally_present::fate::{Rival, TransactionFate};
 use tally_present::miner_name::MinerName;
@@ -13,7 +14,6 @@ use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::units::Height;
 use tally_process::files::read_text;
-use tally_process::testnet::LocalTestnet;
 use tally_rpc::client::{Client, ClientError};
 
 use super::Notices;

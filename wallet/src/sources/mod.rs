@@ -30,7 +30,7 @@ use crate::events::{Disagreement, EventSink, SourceEvent};
 use crate::keys::KeysError;
 
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
-pub use tally_process::testnet::LocalTestnet;
+pub use tally_local::testnet::LocalTestnet;
 pub use tally_wallet_core::plan::Parents;
 pub use testnet_search::search_testnet;
 

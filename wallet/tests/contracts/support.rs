@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
@@ -32,7 +32,7 @@ pub fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 /// Starts the node of the network in `directory`. Returns its URL as well.
 fn run_node(directory: &Path) -> (NodeProcess, String, Client) {
     let data = directory.join("node");
-    let mut command = tally_launch::run(tally_testing::node::program(), directory.join("network.toml"), &data);
+    let mut command = tally_local::launch::run(tally_testing::node::program(), directory.join("network.toml"), &data);
     command.args(["--log", "warn", "--no-persist-mempool"]);
     let mut node = NodeProcess::start(command, &data, &directory.join("node.log")).unwrap();
     let file = node.wait_until_ready(PATIENCE).unwrap_or_else(|error| panic!("{error}"));

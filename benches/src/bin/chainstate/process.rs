@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tally_benches::tools::Usage;
-use tally_launch::{NodeProcess, without_settings};
+use tally_local::launch::{NodeProcess, without_settings};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::{Client, Timeouts};
 
@@ -97,7 +97,7 @@ impl Program {
 
     /// The same with any arguments.
     pub fn run_with(&self, data: &Path, arguments: &[&str]) -> Result<Node, Failure> {
-        let mut command = tally_launch::run(Command::new(&self.path), &self.network, data);
+        let mut command = tally_local::launch::run(Command::new(&self.path), &self.network, data);
         command.args(["--log", "info"]).args(arguments);
         let started = Instant::now();
         let mut process = self.start(command, data, "log")?;

@@ -1,7 +1,7 @@
 //! `miner run --network local`: the nodes and people of the local testnet.
 
+use tally_local::testnet;
 use tally_present::names::Name;
-use tally_process::testnet;
 use tally_rpc::client::Auth;
 
 use super::args::RunArgs;

@@ -15,10 +15,11 @@ use args::{Cli, Command, RunArgs};
 use clap::CommandFactory;
 use serde_json::json;
 use tally_kernels::{EngineConfig, kernel};
+use tally_local::testnet;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::params::Params;
 use tally_process::terminal::{Size, is_capable};
-use tally_process::{arguments, lines, signals, testnet, wrap};
+use tally_process::{arguments, lines, signals, wrap};
 use tally_rpc::client::Auth;
 use tally_rpc::cookie_scope::CookieScope;
 

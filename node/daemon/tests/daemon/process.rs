@@ -87,7 +87,7 @@ fn a_stop_does_not_wait_for_the_index() {
 fn a_file_size_limit_ends_it_cleanly() {
     let place = Place::new(&params());
     let command = in_shell("ulimit -f 1; exec \"$0\" \"$@\"");
-    let output = tally_launch::run(command, &place.network, &place.data_dir("node")).output().unwrap();
+    let output = tally_local::launch::run(command, &place.network, &place.data_dir("node")).output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert!(stderr(&output).contains("the index: File too large"), "{output:?}");
     assert_one_line(&stderr(&output));

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::mpsc;
 
 use serde_json::json;
-use tally_launch::socks::{Guests, SocksServer};
+use tally_local::socks::{Guests, SocksServer};
 use tally_node_core::testing::params;
 use tally_testing::node::{DEADLINE, Place, TestNode, program, wait_for};
 use tally_testing::port::ClosedPort;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::ptsname;
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_node_core::testing::params;
 use tally_process::shell;
 use tally_process::system::open_output;
@@ -19,7 +19,8 @@ use super::kept::{payment, send, wait_until_loaded, waiting};
 
 /// Starts a node by a shell script.
 fn start_by(place: &Place, script: &str) -> NodeProcess {
-    let mut node = start(place, "node", tally_launch::run(in_shell(script), &place.network, &place.data_dir("node")));
+    let mut node =
+        start(place, "node", tally_local::launch::run(in_shell(script), &place.network, &place.data_dir("node")));
     node.wait_until_ready(DEADLINE).unwrap();
     node
 }

@@ -57,7 +57,7 @@ pub const BANS_FILE: &str = "bans.json";
 
 pub const ADDRESSES_FILE: &str = "peers.dat";
 
-pub const LOCK_FILE: &str = tally_process::testnet::NODE_LOCK_FILE;
+pub const LOCK_FILE: &str = tally_local::testnet::NODE_LOCK_FILE;
 
 /// Names that a node replaces or removes in its data directory.
 pub(crate) const NAMES: [&str; 13] = [

@@ -22,12 +22,11 @@ fn a_silent_name_delays_no_other() {
 #[test]
 fn an_interface_has_a_name_or_number() {
     use crate::listen::ListenAddress;
-    use crate::server::{ServerAddress, parse_rpc_url};
+    use crate::server::ServerAddress;
 
     let name = if cfg!(target_os = "linux") { "lo" } else { "lo0" };
     let expected: SocketAddr = "[fe80::7%1]:9".parse().unwrap();
     assert_eq!(look_up(&format!("[fe80::7%{name}]:9")).unwrap(), [expected]);
-    assert_eq!(parse_rpc_url(&format!("http://[fe80::7%25{name}]:9/"), None).unwrap(), "http://[fe80::7%1]:9/");
 
     for form in ["[fe80::7%NAME]:9", "[fe80::7%NAME]", "fe80::7%NAME", "[fe80::7%1]:9", "fe80::7%1"] {
         let text = form.replace("NAME", name);

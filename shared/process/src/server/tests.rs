@@ -1,4 +1,4 @@
-use super::{ServerAddress, ServerAddressError, rpc_url};
+use super::{ServerAddress, ServerAddressError};
 
 #[test]
 fn a_missing_host_or_port_is_filled_in() {
@@ -25,22 +25,5 @@ fn wrong_servers_are_refused_with_a_reason() {
     }
     for text in ["", "-1", "a/b:1", "me@a:1", "a b:1", "[a]:1", "[::1:7", "http://a:1"] {
         assert_eq!(text.parse::<ServerAddress>(), Err(ServerAddressError::Host), "{text}");
-    }
-}
-
-#[test]
-fn a_whole_url_stays_as_it_is() {
-    for (text, expected) in [
-        ("9741", "http://127.0.0.1:9741"),
-        ("node.example", "http://node.example:19741"),
-        ("http://node.example", "http://node.example"),
-        ("http://127.0.0.1:1/", "http://127.0.0.1:1/"),
-        ("https://node.example/rpc/", "https://node.example/rpc/"),
-        ("node.example:1/rpc/", "http://node.example:1/rpc/"),
-        ("node.example/", "http://node.example:19741/"),
-        (":7", "http://127.0.0.1:7"),
-        ("non sense/", "non sense/"),
-    ] {
-        assert_eq!(rpc_url(text, 19741), expected);
     }
 }

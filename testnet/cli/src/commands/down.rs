@@ -5,6 +5,7 @@ use std::path::Path;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_local::testnet::elsewhere;
 use tally_net::cleanup::{added_wallets, clean_up, clean_up_to_delete, delete, delete_added, stop_nodes_in, take_over};
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, FIRST_OWNERS, Layout};
@@ -15,7 +16,6 @@ use tally_primitives::parsing::printable::one_line;
 use tally_process::files::{FileLock, is_held};
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_process::testnet::elsewhere;
 use tally_testnet_core::words::counted;
 
 use super::DirArgs;

@@ -35,13 +35,13 @@ use tally_class::student::{self, JoinArgs};
 use tally_labs::commands::timings::{self, TimingsArgs};
 use tally_labs::commands::{self as labs, LabArgs};
 use tally_labs::worksheet::{self, WorksheetArgs};
+use tally_local::testnet::elsewhere;
 use tally_net::files::{Error, Layout};
 use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
 use tally_present::human::HashRate;
 use tally_present::names::Name;
 use tally_process::help::{self, Groups};
-use tally_process::testnet::elsewhere;
 use tally_process::{arguments, lines, shell};
 use tally_room::remote::{self, WatchArgs};
 use tally_testnet_core::controls::Action;
@@ -391,7 +391,7 @@ pub struct CommonArgs {
 #[derive(Clone, Debug, ClapArgs)]
 pub struct DirArgs {
     /// Directory of the network [default: testnet/data where it exists, else testnet-data]
-    #[arg(long, value_name = "DIR", env = tally_process::home::TESTNET_VARIABLE)]
+    #[arg(long, value_name = "DIR", env = tally_local::testnet::TESTNET_VARIABLE)]
     pub dir: Option<PathBuf>,
     /// Use the directory even if its links or settings reach beyond it or beyond this machine
     #[arg(long, hide_short_help = true)]

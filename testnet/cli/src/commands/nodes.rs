@@ -1,9 +1,9 @@
 //! Which node a command means.
 
+use tally_local::testnet::{self, LocalNode};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Settings;
 use tally_process::lines::say;
-use tally_process::testnet::{self, LocalNode};
 
 const FIRST: &str = "node-1";
 

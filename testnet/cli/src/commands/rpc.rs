@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
+use tally_local::testnet::LocalNode;
 use tally_net::files::Error;
 use tally_net::terminal::{print_json, print_line};
 use tally_primitives::parsing::printable;
-use tally_process::testnet::LocalNode;
 use tally_rpc::arguments::from_command_line;
 use tally_rpc::client::{Auth, Client};
 

@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use serde::Serialize;
+use tally_local::testnet::NODE_LOCK_FILE;
 use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
@@ -20,7 +21,6 @@ use tally_process::files::is_held;
 use tally_process::lines::say;
 use tally_process::table::Table;
 use tally_process::tally::commands_in;
-use tally_process::testnet::NODE_LOCK_FILE;
 use tally_process::{shell, wrap};
 use tally_room::access::ControlFile;
 use tally_rpc::node_file::NodeFile;

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_primitives::address::Address;
 use tally_primitives::block::Block;
 use tally_primitives::hash::Wtxid;
@@ -228,7 +228,7 @@ impl Exam {
         let sent = format!("{what}: headers up to height {}, and the blocks that were asked for", chain.height());
         let expected = "your node follows this chain: asked with GetHeaders, it tells its headers up to the last one";
         let mut tip = chain.genesis();
-        let arrived = tally_launch::until(self.setup.patience, PAUSE, || match peer.tip() {
+        let arrived = tally_process::waiting::until(self.setup.patience, PAUSE, || match peer.tip() {
             Ok(found) => {
                 tip = found;
                 (found == chain.tip()).then_some(Ok(()))
@@ -289,7 +289,7 @@ impl Exam {
         self.nodes += 1;
         let dir = self.dir.path().join(format!("node-{}", self.nodes));
         let failed = |why: String| Problem::NotAsked(format!("our own node does not start: {why}"));
-        let mut command = tally_launch::run((self.setup.node)(), &self.network().0, &dir);
+        let mut command = tally_local::launch::run((self.setup.node)(), &self.network().0, &dir);
         command.arg("--plaintext-peers");
         for peer in peers {
             command.arg("--connect").arg(peer.to_string());
@@ -317,7 +317,7 @@ impl Exam {
     /// Waits until something holds that real nodes report.
     pub fn until(&self, sent: &str, expected: &str, mut holds: impl FnMut() -> bool) -> Result<(), Problem> {
         let came = || wrong(sent, &format!("not within {} s", self.setup.patience.as_secs()), expected);
-        tally_launch::until(self.setup.patience, PAUSE, || holds().then_some(())).ok_or_else(came)
+        tally_process::waiting::until(self.setup.patience, PAUSE, || holds().then_some(())).ok_or_else(came)
     }
 
     /// Waits until the student's node offers these payments to a peer.

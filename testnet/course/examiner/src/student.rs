@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use tally_launch::ports::free_address;
+use tally_local::ports::free_address;
 
 /// Between two attempts to reach a program that starts.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -113,7 +113,7 @@ impl Student {
     /// Ends the program, and returns the last lines that it printed.
     pub fn last_words(mut self) -> Vec<String> {
         // Many programs hang up first, and then print why.
-        tally_launch::until(FAREWELL, PAUSE, || self.has_ended().then_some(()));
+        tally_process::waiting::until(FAREWELL, PAUSE, || self.has_ended().then_some(()));
         let reader = self.process.as_mut().and_then(|process| {
             process.end();
             process.reader.take()

@@ -41,6 +41,8 @@ impl WalletSync {
 impl Drop for WalletSync {
     /// Gives an interrupted sync a moment: the nodes may stop next, and a temporary network's directory is removed.
     fn drop(&mut self) {
-        tally_launch::until(Duration::from_secs(3), Duration::from_millis(10), || self.is_over().then_some(()));
+        tally_process::waiting::until(Duration::from_secs(3), Duration::from_millis(10), || {
+            self.is_over().then_some(())
+        });
     }
 }

@@ -5,9 +5,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use tally_launch::StartError;
+use tally_local::launch::StartError;
+use tally_local::testnet::{NETWORK_FILE, SETTINGS_FILE};
 use tally_process::shell;
-use tally_process::testnet::{NETWORK_FILE, SETTINGS_FILE};
 use tally_process::threads;
 use tally_rpc::client::ClientError;
 use tally_testnet_core::refusal::Refusal;

@@ -16,13 +16,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tally_local::testnet;
+use tally_local::testnet::usual_testnet;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::parsing::text;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, LockError, Readers, WatchedFile, is_held, is_lock_file, open_lock_file};
-use tally_process::home::usual_testnet;
 use tally_process::system::{DirBuilderExt, is_own};
-use tally_process::testnet;
 use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 

@@ -3,8 +3,8 @@
 //!
 //! An ending alone proves nothing: `notes.tmp` and `alice.wallet.new` are the user's.
 
+use tally_local::testnet::{TRUST_FILE, address_list};
 use tally_process::files::final_name;
-use tally_process::testnet::{TRUST_FILE, address_list};
 
 use super::saved::staging::{RESTORING, UNPACKING};
 use super::{people, wallets};

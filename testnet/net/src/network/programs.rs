@@ -10,8 +10,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::{env, fs, io};
 
-use tally_launch::cargo_layout::profile_directory;
-use tally_launch::without_settings;
+use tally_local::cargo_layout::profile_directory;
+use tally_local::launch::without_settings;
 use tally_process::shell;
 use tally_process::tally::{self, PROGRAMS, TALLY};
 use tally_process::threads;

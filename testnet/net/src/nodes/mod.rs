@@ -15,7 +15,7 @@ use std::process::ExitStatus;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::sync::lock;
 use tally_process::files::is_held;

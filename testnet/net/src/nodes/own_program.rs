@@ -79,7 +79,9 @@ fn is_tally(file: &Path) -> Result<bool, Error> {
     command.arg("--version").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|error| explain(file, error)).map_err(program.start_error())?;
 
-    if tally_launch::until(VERSION_LIMIT, Duration::from_millis(5), || child.try_wait().ok().flatten()).is_none() {
+    if tally_process::waiting::until(VERSION_LIMIT, Duration::from_millis(5), || child.try_wait().ok().flatten())
+        .is_none()
+    {
         super::end_child(&mut child, Duration::ZERO);
         return Err(Error::other(format!("{} is not a tally or a node: it does not answer --version", file.display())));
     }

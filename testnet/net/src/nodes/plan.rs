@@ -4,10 +4,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
+use tally_local::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_primitives::address::Address;
 use tally_process::system::CommandExt;
-use tally_process::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_testnet_core::topology::{self, links};
 
 use crate::files::{Error, Layout};

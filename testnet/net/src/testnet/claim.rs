@@ -3,8 +3,8 @@
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
+use tally_local::testnet::TRUST_FILE;
 use tally_process::files::{FileLock, open_lock_file};
-use tally_process::testnet::TRUST_FILE;
 use tally_process::threads;
 
 use super::Options;

@@ -338,7 +338,7 @@ impl Testnet {
 
     /// Supervises the nodes until `look` returns something. `None` if the time is over or the network stops.
     pub fn wait<T>(&self, limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
-        tally_launch::until(limit, LOOK, || {
+        tally_process::waiting::until(limit, LOOK, || {
             // Looking first, the caller returns only after the files say what it saw.
             let seen = look();
             self.supervise_or_warn();

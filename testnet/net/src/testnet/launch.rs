@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use tally_local::testnet::Chain;
 use tally_primitives::params::Params;
 use tally_process::shell;
-use tally_process::testnet::Chain;
 use tally_testnet_core::topology::node_name;
 
 use super::{Claim, Testnet};

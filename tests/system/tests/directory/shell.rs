@@ -153,7 +153,7 @@ impl Job {
     }
 
     pub fn finish_within(mut self, limit: Duration) -> Finished {
-        let status = tally_launch::until(limit, Duration::from_millis(2), || self.child.try_wait().unwrap());
+        let status = tally_process::waiting::until(limit, Duration::from_millis(2), || self.child.try_wait().unwrap());
         let text = self.text();
         println!("{text:.600}");
         assert!(!text.contains("panicked"), "{text}");
@@ -193,7 +193,7 @@ pub fn seeds(usual: Range<u64>) -> Range<u64> {
 
 #[track_caller]
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let held = tally_launch::until(LIMIT, Duration::from_millis(50), || holds().then_some(()));
+    let held = tally_process::waiting::until(LIMIT, Duration::from_millis(50), || holds().then_some(()));
     assert!(held.is_some(), "never true: {what}");
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
-use tally_launch::relay::RelayProcess;
+use tally_local::relay::RelayProcess;
 use tally_net::routers::{Home, Internet, Router};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::node_file::NodeFile;

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use serde_json::Value;
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_net::routers::{Door, Namespace};
 use tally_primitives::address::Address;
 use tally_primitives::encode;

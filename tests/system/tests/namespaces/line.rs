@@ -96,8 +96,10 @@ fn download(name: &str, programs: &Path, arguments: &[&str], payments: &[String]
         let requested = requested_heights(&receiver, &sender);
         let mined = Instant::now();
         let hash = sender.mine();
-        tally_launch::until(Duration::from_secs(120), Duration::from_millis(5), || receiver.client.header(&hash).ok())
-            .expect("the header arrives");
+        tally_process::waiting::until(Duration::from_secs(120), Duration::from_millis(5), || {
+            receiver.client.header(&hash).ok()
+        })
+        .expect("the header arrives");
         let (wait, now) = (mined.elapsed(), progress().expect("the connection lasts"));
         waits.push(wait.as_secs_f64());
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::Value;
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_net::routers::Namespace;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tally_benches::phones::Tab;
 use tally_class_core::frames::{self, MAX_PIECE_BYTES, Relayed};
-use tally_launch::relay::RelayProcess;
+use tally_local::relay::RelayProcess;
 use tally_net::network::Settings;
 use tally_phone::view::{Catch, Fraud};
 use tally_primitives::params::{Allocation, Params};

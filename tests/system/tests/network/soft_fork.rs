@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::{Client, Timeouts};
 use tally_system::network::{Background, Net, nodes, programs, until};
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Starts a node that has these peers.
 fn start(network: &Path, data_dir: &Path, peers: &[SocketAddr]) -> (NodeProcess, Client) {
-    let mut command = tally_launch::run(isolated::command(programs().join("node")), network, data_dir);
+    let mut command = tally_local::launch::run(isolated::command(programs().join("node")), network, data_dir);
     for peer in peers {
         command.args(["--connect", &peer.to_string()]);
     }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::json;
-use tally_launch::socks::{Request, SocksServer};
+use tally_local::socks::{Request, SocksServer};
 use tally_node_core::testing::params;
 use tally_system::require;
 use tally_testing::isolated;

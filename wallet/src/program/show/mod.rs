@@ -17,12 +17,12 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use serde_json::Value;
+use tally_local::testnet::{FindError, elsewhere};
 use tally_present::fate::Found;
 use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable;
 use tally_primitives::units::Height;
-use tally_process::testnet::{FindError, elsewhere};
 use tally_process::{lines, wrap};
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_present::clocks::{Clocks, MachineTime};
 use tally_present::owners::Owners;
 use tally_primitives::params::Params;
 use tally_process::lines;
-use tally_process::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_rpc::client::{Auth, Client, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::json;
+use tally_local::testnet::{LocalNode, LocalTestnet};
 use tally_present::fate::TransactionFate;
 use tally_primitives::units::Height;
-use tally_process::testnet::{LocalNode, LocalTestnet};
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, Timeouts};
 use tally_rpc::network::Arrival;

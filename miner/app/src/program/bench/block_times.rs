@@ -4,9 +4,9 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
 use serde::Serialize;
+use tally_local::testnet::{self, LocalNode};
 use tally_present::human::mean_duration;
 use tally_primitives::pow::Target;
-use tally_process::testnet::{self, LocalNode};
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client};
 

@@ -5,10 +5,10 @@ use std::fmt::Display;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use tally_local::node_settings::{self, Mistake, lines};
 use tally_primitives::params::{MAX_FILE_BYTES, Params, ParamsError};
 use tally_process::files;
 use tally_process::home::expand;
-use tally_process::node_settings::{self, Mistake, lines};
 
 use super::settings::Settings;
 use crate::machine::{CommandError, Result};

@@ -2,7 +2,7 @@
 //! configuration file.
 //!
 //! A doc comment here is the option's text in `--help`. A new setting also needs an example in `FORMS` of
-//! [`tally_process::node_settings`], which a test checks, a heading in [`HEADINGS`], and a place in
+//! [`tally_local::node_settings`], which a test checks, a heading in [`HEADINGS`], and a place in
 //! [`Config::resolve`](crate::commands::config::Config::resolve), where it gets its default.
 
 use std::convert::Infallible;

@@ -4,9 +4,9 @@ use std::env;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tally_local::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_node_store::directory::LOCK_FILE;
 use tally_process::files::WatchedFile;
-use tally_process::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_rpc::methods::MAX_CLOCK_AHEAD_SECONDS;
 use tokio::time::sleep;
 

@@ -30,10 +30,10 @@ use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use serde::Deserialize;
+use tally_local::testnet::address_list;
 use tally_present::names::{self, Names};
 use tally_present::owners::Owners;
 use tally_process::files;
-use tally_process::testnet::address_list;
 use tokio::sync::Semaphore;
 
 use super::parts::{Failure, Format, FoundDamage, Page, Reply, Result};

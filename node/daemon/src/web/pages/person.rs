@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use serde::Serialize;
+use tally_local::testnet::address_list;
 use tally_node_core::chain::store::StoreError;
 use tally_node_store::Store;
 use tally_present::owners::Owners;
@@ -13,7 +14,6 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
-use tally_process::testnet::address_list;
 
 use super::App;
 use crate::machine::task::blocking;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tally_class_core::words::SeatState;
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_net::files::{self, Error, Layout, logs};
 use tally_net::network::wallets::{self, RpcEndpoint};
 use tally_net::network::{self, Addresses, Programs, Wallet, rules};

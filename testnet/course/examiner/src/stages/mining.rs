@@ -59,7 +59,7 @@ fn builds(exam: &mut Exam) -> Answered {
     let built = || {
         let Ok(mined) = near.client.generate(1, &address) else { return false };
         let Some(hash) = mined.last() else { return false };
-        tally_launch::until(exam.patience() / 4, std::time::Duration::from_millis(20), || {
+        tally_process::waiting::until(exam.patience() / 4, std::time::Duration::from_millis(20), || {
             let header = far.client.header(hash).ok()?;
             (header.confirmations > 1).then_some(())
         })

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 use serde_json::Value;
-use tally_launch::ports::free_address;
+use tally_local::ports::free_address;
 use tally_net::files::{Error, TemporaryDir, last_lines};
 use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;

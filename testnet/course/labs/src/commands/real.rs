@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use tally_launch::NodeProcess;
+use tally_local::launch::NodeProcess;
 use tally_net::files::Error;
 use tally_net::network::Program;
 use tally_primitives::address::Address;
@@ -84,7 +84,7 @@ impl RealNode {
         data: &Path,
         connect: Option<SocketAddr>,
     ) -> Result<Result<RealNode, Ended>, Error> {
-        let mut command = tally_launch::run(node_command(program), "devnet", data);
+        let mut command = tally_local::launch::run(node_command(program), "devnet", data);
         command.args(["--log", "warn", "--web-listen", "127.0.0.1:0"]);
         if let Some(peer) = connect {
             command.arg("--connect").arg(peer.to_string());

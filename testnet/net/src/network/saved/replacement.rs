@@ -13,9 +13,9 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use tally_local::testnet::{NETWORK_FILE, SETTINGS_FILE};
 use tally_process::files::{list_directory, sync_name};
 use tally_process::system::replace_file;
-use tally_process::testnet::{NETWORK_FILE, SETTINGS_FILE};
 
 use super::staging::{CONDITIONS, FILES, NODE_PARTS, NodeParts, OBSOLETE, RESTORING, Staging, UNPACKING, remove_part};
 use super::{Conditions, is_node};

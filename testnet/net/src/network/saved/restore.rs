@@ -9,9 +9,9 @@ use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tally_local::testnet::address_list;
 use tally_process::files::{FileLock, LockError, beside, open_lock_file_of};
 use tally_process::system::mount_point;
-use tally_process::testnet::address_list;
 use tally_process::{shell, threads};
 
 use super::staging::{Staging, Unpacked};

@@ -1,8 +1,8 @@
 use std::path::Path;
 
 use clap::{Args, Command};
+use tally_local::node_settings::examples;
 use tally_primitives::params::Params;
-use tally_process::node_settings::examples;
 use tempfile::TempDir;
 
 use super::{MAX_FILE_BYTES, lines, parse, resolve_network};

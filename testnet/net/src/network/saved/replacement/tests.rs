@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tally_process::testnet::Chain;
+use tally_local::testnet::Chain;
 
 use super::{FILES, UNPACKING, directory, finish};
 use crate::files::Layout;

@@ -8,7 +8,7 @@ use tally_primitives::parsing::printable::quoted;
 use tally_primitives::parsing::toml_mistake::{TomlMistake, key_of};
 use toml::Spanned;
 
-use crate::spelling::nearest;
+use tally_process::spelling::nearest;
 
 /// The largest configuration file, in bytes.
 #[doc(hidden)]

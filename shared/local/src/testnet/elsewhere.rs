@@ -6,12 +6,12 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use super::{LOCK_FILE, NODE_LOCK_FILE, is_same_directory, named_by_variable, read_text, search};
-use crate::files::{MAX_SMALL_BYTES, create_directory, is_held, list_directory};
-use crate::home::TESTNET_VARIABLE;
-use crate::system::is_own;
-use crate::tally::{PROGRAMS, typed};
-use crate::{lines, shell};
+use tally_process::files::{MAX_SMALL_BYTES, create_directory, is_held, list_directory};
+use tally_process::system::is_own;
+use tally_process::tally::{PROGRAMS, typed};
+use tally_process::{lines, shell};
+
+use super::{LOCK_FILE, NODE_LOCK_FILE, TESTNET_VARIABLE, is_same_directory, named_by_variable, read_text, search};
 
 /// Lists a network among the user's running ones, until it is dropped. Each is a file with the network's path.
 #[derive(Debug)]

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use super::ports::free_address;
 use super::{NodeProcess, NotReady, StartError};
+use crate::ports::free_address;
 
 const LIMIT: Duration = Duration::from_secs(60);
 

@@ -10,13 +10,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Component, Path, PathBuf};
 
 use tally_primitives::params;
+use tally_process::files::{is_clutter, is_held};
+use tally_process::home::expand;
+use tally_process::system::is_own;
 use toml::{Table, Value};
 
 use super::{LOCK_FILE, NETWORK_FILE, SETTINGS_FILE, TRUST_FILE, read_text};
-use crate::files::{is_clutter, is_held};
-use crate::home::expand;
 use crate::node_settings::{self, Mistake};
-use crate::system::is_own;
 
 const NODE_SETTINGS_FILE: &str = "node.toml";
 

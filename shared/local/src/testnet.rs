@@ -16,10 +16,10 @@ use tally_present::owners::Owners;
 use tally_primitives::address::Address;
 use tally_primitives::parsing::text;
 
-use crate::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replaced};
-use crate::home::{TESTNET_VARIABLE, expand, usual_testnet_in};
-use crate::system::{is_own, may_be_running};
-use crate::{arguments, shell};
+use tally_process::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replaced};
+use tally_process::home::expand;
+use tally_process::system::{is_own, may_be_running};
+use tally_process::{arguments, shell};
 
 pub use chain::{CHAIN_FILE, Chain};
 pub use trust::{Untrusted, check, check_node_settings};
@@ -42,6 +42,19 @@ pub const NODE_LOCK_FILE: &str = ".lock";
 /// Gives a starting node the seconds by which its testnet's date is ahead. Unlike an option, a variable does not keep
 /// an earlier version from starting.
 pub const CLOCK_AHEAD_VARIABLE: &str = "TALLY_TESTNET_CLOCK_AHEAD";
+
+/// The variable that names the directory of the local testnet.
+pub const TESTNET_VARIABLE: &str = "TALLY_TESTNET_DIR";
+
+/// The directory of the local testnet, if nobody names one. In the repository it is the one of the script `testnet/up`.
+pub fn usual_testnet() -> PathBuf {
+    usual_testnet_in(Path::new(""))
+}
+
+fn usual_testnet_in(parent: &Path) -> PathBuf {
+    let of_the_script = parent.join("testnet").join("data");
+    if of_the_script.is_dir() { of_the_script } else { parent.join("testnet-data") }
+}
 
 /// Why there is no local testnet to use.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -2,10 +2,10 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
+use tally_rpc::client::Auth;
 use tally_testing::port::ClosedPort;
 
 use super::OwnNode;
-use crate::client::Auth;
 
 #[test]
 fn a_moved_node_is_found_where_it_runs() {

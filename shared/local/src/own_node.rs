@@ -4,12 +4,14 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tally_process::files;
 use tally_process::home::expand;
-use tally_process::{files, node_settings};
 
-use crate::auth::COOKIE_FILE;
-use crate::client::Auth;
-use crate::node_file::NodeFile;
+use tally_rpc::auth::COOKIE_FILE;
+use tally_rpc::client::Auth;
+use tally_rpc::node_file::NodeFile;
+
+use crate::node_settings;
 
 /// A node of this machine accepts a connection at once.
 const CONNECT_LIMIT: Duration = Duration::from_millis(500);
@@ -44,7 +46,7 @@ impl OwnNode {
     }
 
     /// The node's password if it answers at `url`, else its cookie. A client with that cookie needs
-    /// [`CookieScope::OwnNode`](crate::cookie_scope::CookieScope::OwnNode).
+    /// [`CookieScope::OwnNode`](tally_rpc::cookie_scope::CookieScope::OwnNode).
     pub fn auth(&self, url: &str) -> Auth {
         let setting = |key: &str| Some(self.settings.get(key)?.as_str()?.to_owned());
         let account = setting("rpc-user").zip(setting("rpc-password"));

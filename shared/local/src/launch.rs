@@ -3,20 +3,6 @@
 //!
 //! A node takes free ports from the system. It writes them to `node.json` in its data directory as soon as it answers,
 //! so nobody has to choose a port or to guess how long a start takes.
-//!
-//! This crate **forbids** a node that outlives its owner (dropping a [`NodeProcess`] kills it), an error that nobody
-//! sees (a node that ends too early hands over its log), and importing the node: it knows the program by its command
-//! line, its files and RPC.
-//!
-//! | module | what |
-//! |---|---|
-//! | `cargo_layout` | where Cargo puts tests and examples |
-//! | `ports` | free ports for other people's programs |
-//! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
-//! | `relay` | for tests and benchmarks: `testnet relay` as a child process (feature `testing`) |
-//! | `socks` | for tests: a proxy that records connections (feature `testing`) |
-
-#![warn(missing_docs)]
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -25,22 +11,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
+use tally_process::waiting::until;
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::client::{Auth, Client, Timeouts};
 use tally_rpc::node_file::{NODE_FILE, NodeFile};
-
-#[cfg(feature = "testing")]
-pub mod build;
-#[doc(hidden)]
-pub mod cargo_layout;
-#[doc(hidden)]
-pub mod ports;
-#[cfg(feature = "testing")]
-pub mod relay;
-#[cfg(feature = "testing")]
-pub mod socks;
-#[cfg(test)]
-mod tests;
 
 /// Between two looks at a node that starts or ends. Benchmarks measure starts of some 20 ms, so it is short.
 const PAUSE: Duration = Duration::from_millis(1);
@@ -97,11 +71,6 @@ pub fn run(mut program: Command, network: impl AsRef<OsStr>, data_dir: &Path) ->
 pub fn without_settings(command: &mut Command) -> &mut Command {
     let names = std::env::vars_os().map(|(name, _)| name);
     names.filter(|name| name.to_string_lossy().starts_with("TALLY_")).fold(command, Command::env_remove)
-}
-
-/// Asks again and again, with a pause between, until there is an answer. `None` if there is none in time.
-pub fn until<T>(limit: Duration, pause: Duration, ask: impl FnMut() -> Option<T>) -> Option<T> {
-    tally_process::waiting::until(limit, pause, ask)
 }
 
 /// A node's process. Dropping it kills the node, if it still runs.
@@ -210,3 +179,6 @@ impl Drop for NodeProcess {
         let _ = self.kill();
     }
 }
+
+#[cfg(test)]
+mod tests;
