@@ -32,7 +32,7 @@ impl Testnet {
 
         for (index, rpc) in addresses.iter().enumerate() {
             let node = dir.path().join(format!("node-{}", index + 1));
-            let node_file = json!({ "pid": std::process::id(), "rpc": rpc.to_string() });
+            let node_file = json!({ "pid": std::process::id(), "listen": rpc.to_string(), "rpc": rpc.to_string() });
             fs::create_dir(&node).expect("a directory");
             fs::write(node.join("node.json"), node_file.to_string()).expect("written");
             fs::write(node.join(".cookie"), "__cookie__:right").expect("written");

@@ -6,7 +6,6 @@ pub mod elsewhere;
 mod trust;
 
 use std::env;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
@@ -20,6 +19,8 @@ use tally_process::files::{MAX_SMALL_BYTES, is_held, list_directory, read_replac
 use tally_process::home::expand;
 use tally_process::system::{is_own, may_be_running};
 use tally_process::{arguments, shell};
+use tally_rpc::auth::COOKIE_FILE;
+use tally_rpc::node_file::{NODE_FILE, NodeFile};
 
 pub use chain::{CHAIN_FILE, Chain};
 pub use trust::{Untrusted, check, check_node_settings};
@@ -39,8 +40,7 @@ pub const SETTINGS_FILE: &str = "settings.json";
 /// In a node's directory; locked while that node runs.
 pub const NODE_LOCK_FILE: &str = ".lock";
 
-/// Gives a starting node the seconds by which its testnet's date is ahead. Unlike an option, a variable does not keep
-/// an earlier version from starting.
+/// Gives a starting node the seconds by which its testnet's date is ahead.
 pub const CLOCK_AHEAD_VARIABLE: &str = "TALLY_TESTNET_CLOCK_AHEAD";
 
 /// The variable that names the directory of the local testnet.
@@ -285,7 +285,7 @@ impl LocalTestnet {
 
     /// The number of its node that has this cookie file, or had it.
     pub fn owner_of_cookie(&self, cookie: &Path) -> Option<u8> {
-        let node = cookie.parent().filter(|_| cookie.ends_with(".cookie"))?;
+        let node = cookie.parent().filter(|_| cookie.ends_with(COOKIE_FILE))?;
         let number = node.file_name()?.to_str()?.strip_prefix("node-")?.parse().ok()?;
         is_same_directory(node.parent()?, &self.dir).then_some(number)
     }
@@ -293,26 +293,10 @@ impl LocalTestnet {
     fn node(&self, number: u8) -> Option<LocalNode> {
         let name = format!("node-{number}");
         let dir = self.dir.join(&name);
-        let file: NodeFile = read_json(&dir.join("node.json"))?;
+        let file: NodeFile = read_json(&dir.join(NODE_FILE))?;
 
         // A killed node leaves its file behind.
-        may_be_running(file.pid).then(|| LocalNode { name, rpc: file.url(), cookie: dir.join(".cookie"), dir })
-    }
-}
-
-/// The part that we need of `tally_rpc::node_file::NodeFile`. That crate imports this one.
-#[derive(Deserialize)]
-struct NodeFile {
-    pid: u32,
-    rpc: SocketAddr,
-    certificate: Option<String>,
-}
-
-impl NodeFile {
-    fn url(&self) -> String {
-        let scheme = if self.certificate.is_some() { "https" } else { "http" };
-        let ip = if self.rpc.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.rpc.ip() };
-        format!("{scheme}://{}", SocketAddr::new(ip, self.rpc.port()))
+        may_be_running(file.pid).then(|| LocalNode { name, rpc: file.rpc_url(), cookie: dir.join(COOKIE_FILE), dir })
     }
 }
 
