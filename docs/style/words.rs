@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use tally_docs::workspace;
-use tally_stage::view_model::missions::MISSIONS;
 use tally_testnet_core::languages::FILES;
+use tally_ui::view_model::missions::MISSIONS;
 
 /// Names of files look like keys.
 const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"];

@@ -1,4 +1,4 @@
-//! The program `testnet`: its arguments, and what it prints. [`tally_net`] runs the network, [`tally_room`] its control
+//! The program `testnet`: its arguments, and what it prints. [`tally_net`] runs the network, [`tally_control_room`] its control
 //! room, [`tally_class`] a class, and [`tally_labs`] the labs.
 //!
 //! **Forbids** to import the daemon, the wallet or the miner.

@@ -22,13 +22,13 @@ use tally_primitives::hash::Fingerprint;
 use tally_process::system::{CommandExt, OPENER};
 use tally_process::threads;
 use tally_rpc::client;
-use tally_stage::model::Snapshot;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
 use tally_tls::server::ServerCertificate;
+use tally_ui::model::Snapshot;
 use tally_web::page::STYLESHEET;
 
 pub const TOKEN_HEADER: &str = "x-tally-token";

@@ -21,13 +21,13 @@ use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::mining::BlockTemplate;
-use tally_stage::model;
-use tally_stage::view_model::Parties;
 use tally_testnet_core::answer::{Answer, Verdict};
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model;
+use tally_ui::view_model::Parties;
 
 use crate::access::AttackReply;
 use crate::attack::{AttackProcess, attack_runs, is_running};

@@ -16,9 +16,9 @@ use tally_present::owners::Owners;
 use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
 use tally_rpc::client::{Auth, Client};
-use tally_stage::model::{Event, WalletView};
-use tally_stage::view_model::{Setup, ViewModel};
 use tally_testnet_core::topology;
+use tally_ui::model::{Event, WalletView};
+use tally_ui::view_model::{Setup, ViewModel};
 use tokio::sync::{Notify, broadcast};
 use tokio::time::{sleep, timeout};
 

@@ -5,9 +5,9 @@ use std::collections::{BTreeSet, VecDeque};
 use tally_present::human::ShortId;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
-use tally_stage::model::{Event, PaymentView};
 use tally_testnet_core::topology::node_name;
 use tally_testnet_core::words::counted;
+use tally_ui::model::{Event, PaymentView};
 
 /// How long a line waits for the names of a payment, or for more nodes with the same reorg.
 const SETTLE_MS: u64 = 700;

@@ -1,5 +1,5 @@
 //! The control room: a server for the page that shows a running network, and for the controls that the page and the
-//! subcommands send. The page itself and the state behind it are in [`tally_stage`].
+//! subcommands send. The page itself and the state behind it are in [`tally_ui`].
 //!
 //! **Forbids** to simulate: everything that it shows comes from real nodes.
 //!

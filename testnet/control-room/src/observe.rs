@@ -28,8 +28,8 @@ use tally_rpc::events::{EVENT_METHOD, Event, Topic};
 use tally_rpc::mempool::MempoolEntry;
 use tally_rpc::network::{Arrival, PeerInfo};
 use tally_rpc::transaction::{InputInfo, TransactionInfo};
-use tally_stage::model::PulseKind;
-use tally_stage::view_model::{Ask, Decoded, Described, Report, Sender, ViewModel};
+use tally_ui::model::PulseKind;
+use tally_ui::view_model::{Ask, Decoded, Described, Report, Sender, ViewModel};
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
 

@@ -18,10 +18,10 @@ use tally_process::server::ServerAddress;
 use tally_process::threads;
 use tally_rpc::client::Auth;
 use tally_rpc::url::parse_rpc_url;
-use tally_stage::model::NetworkView;
-use tally_stage::view_model::Setup;
 use tally_testnet_core::topology::Link;
 use tally_tls::server::ServerCertificate;
+use tally_ui::model::NetworkView;
+use tally_ui::view_model::Setup;
 use tally_web::security::AllowedHosts;
 use tally_web::site::SiteUrl;
 

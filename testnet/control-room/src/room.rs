@@ -8,13 +8,13 @@ use tally_net::network::{Person, Settings, State, people, rules};
 use tally_net::testnet::{Survey, Testnet};
 use tally_process::threads;
 use tally_rpc::client::Auth;
-use tally_stage::model::NetworkView;
-use tally_stage::view_model::Setup;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::Link;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::server::ServerCertificate;
+use tally_ui::model::NetworkView;
+use tally_ui::view_model::Setup;
 use tally_web::site::SiteUrl;
 
 use crate::access::{self, ControlFile};

@@ -29,11 +29,11 @@ use tally_primitives::units::Height;
 use tally_process::threads;
 use tally_rpc::address::AddressUtxo;
 use tally_rpc::client::{Client, ClientError};
-use tally_stage::model::{CrowdView, FeeChoices};
-use tally_stage::view_model::{Parties, ViewModel};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::crowd::{BLOCK_CAP, BUDGET_TALLY, Crowd, CrowdCoin};
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model::{CrowdView, FeeChoices};
+use tally_ui::view_model::{Parties, ViewModel};
 
 use crate::hub::Hub;
 

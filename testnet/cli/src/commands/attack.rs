@@ -4,13 +4,13 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
+use tally_control_room::access::Client;
 use tally_net::attack::{self, AttackContext, AttackNetworkConfig, AttackScreen, Outcome, Pace, Series};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Programs;
 use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_room::access::Client;
 use tally_testnet_core::attack::{AttackState, Terms, formula};
 use tally_testnet_core::state::{Agreement, Mining};
 use tally_testnet_core::words::share_in;

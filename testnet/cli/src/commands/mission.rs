@@ -7,14 +7,14 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::{Value, json};
+use tally_control_room::access;
 use tally_net::files::{Error, Layout};
 use tally_net::terminal::{Colours, print_json, print_line};
 use tally_process::arguments;
 use tally_process::table::Table;
-use tally_room::access;
-use tally_stage::model::MissionView;
-use tally_stage::view_model::missions::{MISSIONS, Mission, find};
 use tally_testnet_core::languages::{Language, LocalizedMessage};
+use tally_ui::model::MissionView;
+use tally_ui::view_model::missions::{MISSIONS, Mission, find};
 
 use super::{CommonArgs, requests};
 

@@ -32,6 +32,7 @@ use clap::{Args as ClapArgs, CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use tally_class::relay::{self, RelayArgs};
 use tally_class::student::{self, JoinArgs};
+use tally_control_room::remote::{self, WatchArgs};
 use tally_labs::commands::timings::{self, TimingsArgs};
 use tally_labs::commands::{self as labs, LabArgs};
 use tally_labs::worksheet::{self, WorksheetArgs};
@@ -43,7 +44,6 @@ use tally_present::human::HashRate;
 use tally_present::names::Name;
 use tally_process::help::{self, Groups};
 use tally_process::{arguments, lines, shell};
-use tally_room::remote::{self, WatchArgs};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::words::whole;
 

@@ -3,12 +3,12 @@
 use clap::Args as ClapArgs;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
+use tally_control_room::{access, visitors};
 use tally_net::files::{Error, Layout};
 use tally_net::network::State;
 use tally_net::terminal::print_done;
 use tally_process::lines::say;
 use tally_process::secret_output::SecretOutput;
-use tally_room::{access, visitors};
 
 use super::{CommonArgs, nodes, parse_node};
 

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use tally_control_room::access::{self, Client};
 use tally_net::files::{Error, Layout};
 use tally_process::lines::say;
 use tally_process::{signals, threads};
-use tally_room::access::{self, Client};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_control_room::access;
 use tally_net::files::{Error, Layout};
 use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopped, unpack};
 use tally_net::network::{self, Programs, Settings};
@@ -14,7 +15,6 @@ use tally_net::terminal::{confirm, print_done};
 use tally_primitives::parsing::printable::one_line;
 use tally_process::files::FileLock;
 use tally_process::lines::say;
-use tally_room::access;
 
 use super::{CommonArgs, requests};
 

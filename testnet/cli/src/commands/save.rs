@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_control_room::access;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::saved::replacement;
 use tally_net::network::{Conditions, Settings, saved};
@@ -15,7 +16,6 @@ use tally_net::terminal::{Interrupts, print_done};
 use tally_process::files::{NewFile, sync_name};
 use tally_process::lines::say;
 use tally_process::system::replace_file;
-use tally_room::access;
 
 use super::{CommonArgs, requests};
 

@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use serde::Serialize;
+use tally_control_room::access::ControlFile;
 use tally_local::testnet::NODE_LOCK_FILE;
 use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Layout, PEOPLE};
@@ -22,7 +23,6 @@ use tally_process::lines::say;
 use tally_process::table::Table;
 use tally_process::tally::commands_in;
 use tally_process::{shell, wrap};
-use tally_room::access::ControlFile;
 use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
 

@@ -2,11 +2,11 @@
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
+use tally_control_room::visitors;
 use tally_net::files::Error;
 use tally_net::network::Settings;
 use tally_net::terminal::print_done;
 use tally_process::secret_output::SecretOutput;
-use tally_room::visitors;
 use tally_rpc::token::parse_time;
 
 use super::CommonArgs;

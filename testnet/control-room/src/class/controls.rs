@@ -12,10 +12,10 @@ use tally_primitives::encode;
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::Amount;
-use tally_stage::model::change_payment;
 use tally_testnet_core::answer::{Answer, Pair, Payment};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model::change_payment;
 
 use super::Class;
 

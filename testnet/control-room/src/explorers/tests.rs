@@ -4,8 +4,8 @@ use futures_util::FutureExt;
 use tally_net::network::Addresses;
 use tally_primitives::hash::BlockHash;
 use tally_rpc::client::Auth;
-use tally_stage::model::NetworkView;
-use tally_stage::view_model::Setup;
+use tally_ui::model::NetworkView;
+use tally_ui::view_model::Setup;
 
 use super::*;
 

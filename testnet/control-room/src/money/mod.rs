@@ -13,7 +13,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::{Program, Wallet};
 use tally_primitives::params::Params;
 use tally_rpc::client::{Client, ClientError, Timeouts};
-use tally_stage::view_model::ViewModel;
+use tally_ui::view_model::ViewModel;
 use tally_wallet_core::keys::{Account, Keychain};
 
 use crate::hub::Hub;

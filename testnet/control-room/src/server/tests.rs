@@ -19,12 +19,12 @@ use tally_primitives::hash::{BlockHash, LockHash};
 use tally_rpc::client::Auth;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
-use tally_stage::model::NetworkView;
-use tally_stage::page::content;
-use tally_stage::scripts::Script;
-use tally_stage::view_model::Setup;
 use tally_testnet_core::attack::{AttackState, Phase};
 use tally_testnet_core::languages::LocalizedMessage;
+use tally_ui::model::NetworkView;
+use tally_ui::page::content;
+use tally_ui::scripts::Script;
+use tally_ui::view_model::Setup;
 use tungstenite::client::IntoClientRequest;
 
 use super::{CONNECTIONS, Server, embedded, frame, router_assets, scripts};

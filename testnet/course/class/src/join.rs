@@ -11,9 +11,9 @@ use axum::{Extension, Router};
 use maud::{DOCTYPE, Markup, html};
 use tally_class_core::frames::MAX_FRAME_BYTES;
 use tally_primitives::hash::sha256;
-use tally_stage::model::Reached;
-use tally_stage::scripts::{Script, join};
 use tally_testnet_core::languages::Language;
+use tally_ui::model::Reached;
+use tally_ui::scripts::{Script, join};
 use tally_web::page;
 use tally_web::site::SiteUrl;
 
@@ -40,7 +40,7 @@ static WHOLE_SCRIPT: LazyLock<String> = LazyLock::new(|| whole_script().unwrap_o
 
 fn whole_script() -> Result<String, String> {
     let own = SCRIPTS.iter().map(|(name, text)| Script::new(name, text));
-    let all: Vec<Script> = own.chain(tally_stage::page::scripts()).collect();
+    let all: Vec<Script> = own.chain(tally_ui::page::scripts()).collect();
     join(&all, "join.js")
 }
 

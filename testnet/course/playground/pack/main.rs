@@ -14,7 +14,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
-use tally_stage::scripts::Script;
+use tally_ui::scripts::Script;
 
 const USAGE: &str = "usage: pack-playground FOLDER MODULE OUTPUT
 FOLDER has the playground's own scripts and styles, MODULE is the compiled WebAssembly in gzip, and OUTPUT is the page to write.";

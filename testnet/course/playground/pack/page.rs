@@ -5,8 +5,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
-use tally_stage::page as stage;
-use tally_stage::scripts::{Script, join};
+use tally_ui::page as stage;
+use tally_ui::scripts::{Script, join};
 use tally_web::page::STYLES;
 
 use crate::content::content;

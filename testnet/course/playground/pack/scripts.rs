@@ -5,7 +5,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
-use tally_stage::scripts::Script;
+use tally_ui::scripts::Script;
 
 /// The import map: the address of each script, by its name.
 pub fn import_map(scripts: &[Script]) -> Result<Value, String> {

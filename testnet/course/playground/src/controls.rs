@@ -15,10 +15,10 @@ use tally_sim::play::actions::{node_down, outside};
 use tally_sim::play::settings::MAX_SHARE;
 use tally_sim::play::{Done, Play};
 use tally_sim::world::host::Host;
-use tally_stage::model;
 use tally_testnet_core::answer::{Answer, Obstacles, Pair, Payment, Verdict};
 use tally_testnet_core::controls::{Action, read_amount};
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model;
 
 /// One request may mine this many blocks.
 const MOST_BLOCKS: u32 = 100;

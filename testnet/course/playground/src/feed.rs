@@ -14,10 +14,10 @@ use tally_rpc::events::Event as NodeEvent;
 use tally_sim::network::address::address_of;
 use tally_sim::play::{Person, Play};
 use tally_sim::world::news::{Item, News, What};
-use tally_stage::model::{Event, NetworkView, PulseKind, WalletView};
-use tally_stage::view_model::{Ask, Parties, Report, Setup, ViewModel};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::topology::Link;
+use tally_ui::model::{Event, NetworkView, PulseKind, WalletView};
+use tally_ui::view_model::{Ask, Parties, Report, Setup, ViewModel};
 
 use crate::inside;
 

@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 use tally_primitives::block::Block;
 use tally_sim::play::{self, Play, Settings, Story};
-use tally_stage::model;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model;
 
 use crate::controls::{self, Drafts};
 use crate::feed::Stage;

@@ -18,8 +18,8 @@ use tally_sim::play::Play;
 use tally_sim::play::actions::{no_such_node, node_down};
 use tally_sim::world::World;
 use tally_sim::world::news::{Letter, Refused, Way};
-use tally_stage::view_model::Described;
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::view_model::Described;
 use tally_wire::Message;
 
 use crate::words::{self, Names};

@@ -1,9 +1,9 @@
 //! What the page shows of an attack. `network/attack/` checks what the attack does to the nodes.
 
 use serde_json::{Value, json};
+use tally_control_room::access;
 use tally_primitives::params::Params;
 use tally_process::system::End;
-use tally_room::access;
 use tally_system::sight::{SIZES, everything_is_in_sight};
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;

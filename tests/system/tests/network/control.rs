@@ -4,11 +4,11 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use tally_control_room::access::ControlFile;
 use tally_net::files::Layout;
 use tally_net::nodes::our_processes;
 use tally_primitives::hash::BlockHash;
 use tally_process::system::{End, signal};
-use tally_room::access::ControlFile;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
 use tally_testing::isolated;
 

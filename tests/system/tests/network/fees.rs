@@ -3,8 +3,8 @@
 use std::thread;
 
 use serde_json::Value;
+use tally_control_room::access;
 use tally_net::files::Error;
-use tally_room::access;
 use tally_system::network::Net;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;

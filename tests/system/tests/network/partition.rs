@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tally_control_room::access;
 use tally_net::nodes::links;
 use tally_primitives::hash::BlockHash;
-use tally_room::access;
 use tally_rpc::client::Client;
 use tally_rpc::error::CLIENT_NODE_NOT_ADDED;
 use tally_system::network::{Net, nodes, outcome, testnet, until};

@@ -1,5 +1,5 @@
-use tally_stage::view_model::missions::MISSIONS;
 use tally_testing::isolated;
+use tally_ui::view_model::missions::MISSIONS;
 
 use super::commands;
 use crate::commands::{Args, Command};

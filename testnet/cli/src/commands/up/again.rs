@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
+use tally_control_room::access::{self, ControlFile};
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{Error, Layout};
 use tally_net::network::seed::Seed;
@@ -11,7 +12,6 @@ use tally_net::network::{IndexEngine, rules};
 use tally_net::terminal::{Interrupts, to_json};
 use tally_net::testnet::{Claim, Testnet};
 use tally_process::shell;
-use tally_room::access::{self, ControlFile};
 
 use super::{UpArgs, detach, output};
 use crate::commands::status::Report;

@@ -13,6 +13,8 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
 use tally_class::ClassPlan;
+use tally_control_room::access;
+use tally_control_room::{ControlRoom, Opening};
 use tally_local::testnet::elsewhere::Record;
 use tally_local::testnet::running_above;
 use tally_net::files::holder::Holder;
@@ -26,8 +28,6 @@ use tally_net::web::{CertificateArgs, THIS_MACHINE, parse_url};
 use tally_process::help::{self, Groups};
 use tally_process::listen::ListenAddress;
 use tally_process::shell;
-use tally_room::access;
-use tally_room::{ControlRoom, Opening};
 use tally_web::site::SiteUrl;
 
 use super::status::Report;

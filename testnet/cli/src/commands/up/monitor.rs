@@ -2,9 +2,9 @@
 
 use std::sync::mpsc::Receiver;
 
+use tally_control_room::ControlRoom;
 use tally_net::files::Layout;
 use tally_net::testnet::{Monitor, Survey};
-use tally_room::ControlRoom;
 use tally_testnet_core::languages::LocalizedMessage;
 
 use super::output::Output;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use tally_class::bridge::LONG_CHAIN;
+use tally_control_room::ControlRoom;
 use tally_local::testnet::usual_testnet;
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, Layout, PEOPLE, logs};
@@ -28,7 +29,6 @@ use tally_process::system::is_background_job;
 use tally_process::tally::commands_in;
 use tally_process::terminal::{has_unicode, is_capable};
 use tally_process::wrap;
-use tally_room::ControlRoom;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
 
 use super::detach;

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::thread::{self, JoinHandle};
 
 use tally_net::network::{Addresses, NodeState, now_seconds};
-use tally_stage::view_model::ViewModel;
+use tally_ui::view_model::ViewModel;
 
 use super::*;
 

@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::Path;
 
-use tally_stage::page as stage;
+use tally_ui::page as stage;
 
 use super::content;
 

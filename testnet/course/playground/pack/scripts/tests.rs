@@ -1,6 +1,6 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use tally_stage::scripts::Script;
+use tally_ui::scripts::Script;
 
 use super::import_map;
 

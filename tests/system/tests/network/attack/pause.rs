@@ -4,11 +4,11 @@ use std::fs;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
+use tally_control_room::access;
 use tally_net::files::Layout;
 use tally_net::network::{Settings, State};
 use tally_net::nodes::patient_client;
 use tally_process::system::End;
-use tally_room::access;
 use tally_rpc::client::{Auth, Client};
 use tally_system::network::{Net, PATIENCE, outcome, testnet, until};
 use tally_testnet_core::controls::Action;
