@@ -11,13 +11,11 @@ use toml::Spanned;
 use tally_process::spelling::nearest;
 
 /// The largest configuration file, in bytes.
-#[doc(hidden)]
 pub const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// A mistake in a configuration file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
-#[non_exhaustive]
 pub struct Mistake {
     /// Names the file, and the line and the key if there are any.
     pub message: String,

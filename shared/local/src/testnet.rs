@@ -58,7 +58,6 @@ fn usual_testnet_in(parent: &Path) -> PathBuf {
 
 /// Why there is no local testnet to use.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum FindError {
     /// The search found nothing.
     #[error("there is no local testnet in this directory or its parents: `testnet up` starts one")]
@@ -170,7 +169,6 @@ pub struct LocalTestnet {
 
 /// A running node of a local testnet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LocalNode {
     /// Such as `node-1`.
     pub name: String,

@@ -48,7 +48,6 @@ pub struct BlockTime(pub u32);
 
 /// A node's clocks at one moment, as `getclocks` returns them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Clocks {
     /// That moment.
     pub now: MachineTime,
@@ -155,7 +154,6 @@ impl Step {
 
 impl Age {
     /// Negative for a time ahead.
-    #[doc(hidden)]
     pub fn seconds(self) -> i64 {
         self.seconds
     }

@@ -22,12 +22,10 @@ pub fn bar(share: f64, columns: u8) -> String {
 }
 
 /// A fold, such as `──+26─`, is as wide as this many blocks.
-#[doc(hidden)]
 pub const FOLD_BLOCKS: usize = 3;
 
 /// One branch of a fork, as wide as `room` blocks of two columns. If the `longest` branch needs more, all shrink by
 /// the same factor and fold their lowest blocks. So the longer one is drawn longer.
-#[doc(hidden)]
 pub fn branch(sign: &str, blocks: usize, longest: usize, room: usize) -> String {
     let block = format!("─{sign}");
     let length = (blocks * room / longest.max(1)).max(FOLD_BLOCKS + 1);

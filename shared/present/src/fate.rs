@@ -10,7 +10,6 @@ use tally_primitives::units::Height;
 
 use crate::conflict::Outcome;
 use crate::flow::{self, Parties, Pile, Role};
-use crate::names::Names;
 use crate::owners::Owners;
 
 /// One entry of `search`.
@@ -84,11 +83,6 @@ impl TransactionFate {
         (drawn.into_iter().map(|position| coins[position]).collect(), pile)
     }
 
-    /// One sentence that says who pays whom, or what has become of the payment.
-    pub fn headline(&self, names: &Names) -> String {
-        self.headline_with(&Owners::from(names.clone()))
-    }
-
     /// Replaces the node's guesses about change, if the owners of the outputs show it.
     pub fn learn_change(&mut self, owners: &Owners) {
         // The winner of a conflict keeps the guesses that follow from its rival.
@@ -99,8 +93,8 @@ impl TransactionFate {
         }
     }
 
-    /// Like [`TransactionFate::headline`], for people with several addresses.
-    pub fn headline_with(&self, owners: &Owners) -> String {
+    /// One sentence that says who pays whom, or what has become of the payment.
+    pub fn headline(&self, owners: &Owners) -> String {
         if self.transaction.is_coinbase() {
             return match self.place.height() {
                 Height::GENESIS => "The first coins of the network".to_owned(),

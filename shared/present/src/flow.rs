@@ -9,7 +9,7 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use crate::names::{Name, Names};
+use crate::names::Name;
 
 /// What has become of a coin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -91,22 +91,6 @@ pub struct Parties<'a> {
     pub amount: Amount,
 }
 
-impl<'a> Parties<'a> {
-    /// Looks up the locks of a transaction. [`Owners`](crate::owners::Owners) can also name change.
-    pub fn of(transaction: &Transaction, names: &'a Names) -> Parties<'a> {
-        let payers = transaction.inputs.iter().map(|input| input.witness.policy.hash());
-        let outputs = transaction.outputs.iter().zip(roles(transaction));
-        let payees = outputs.filter(|(_, role)| *role == Role::Payment).map(|(output, _)| output.lock);
-        Parties { payer: only_name(payers, names), payee: only_name(payees, names), amount: paid(transaction) }
-    }
-}
-
-/// The name of these locks, if they are all the same.
-fn only_name(mut locks: impl Iterator<Item = LockHash>, names: &Names) -> Option<&Name> {
-    let first = locks.next()?;
-    names.of(&first).filter(|_| locks.all(|lock| lock == first))
-}
-
 /// The notches that each lock receives.
 pub(crate) fn sums_by_lock(transaction: &Transaction) -> BTreeMap<LockHash, u64> {
     let mut sums = BTreeMap::new();
@@ -123,11 +107,9 @@ pub fn is_commitment(transaction: &Transaction, index: usize) -> bool {
 }
 
 /// What a picture says in place of the address of a [commitment](is_commitment).
-#[doc(hidden)]
 pub const COMMITMENT_TEXT: &str = "commits to the filters of the blocks below";
 
 /// What a picture of a coinbase shows in place of inputs. The genesis block has no other transaction, and so no fees.
-#[doc(hidden)]
 pub fn coinbase_source(height: Option<Height>) -> &'static str {
     if height == Some(Height::GENESIS) { "New money" } else { "New money and fees" }
 }

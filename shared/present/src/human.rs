@@ -22,7 +22,6 @@ pub struct HashRate(f64);
 /// A text or a number is not a hash rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a hash rate, such as 400000, 400k or 1.5MH/s")]
-#[non_exhaustive]
 pub struct HashRateError;
 
 /// The SI prefixes with their factors, largest first. Bitcoin's hash rate needs the largest.
@@ -178,7 +177,6 @@ pub fn mean_duration(seconds: f64) -> String {
 }
 
 /// A number such as `4.8 million`, with this many decimals. Below a thousand, it is the whole number.
-#[doc(hidden)]
 pub fn large_number(number: f64, decimals: usize) -> String {
     match LARGE_NUMBERS.iter().chain(&[("thousand", 1e3)]).find(|(_, factor)| number >= *factor) {
         Some((name, factor)) => format!("{:.decimals$} {name}", number / factor),

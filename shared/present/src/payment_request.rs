@@ -11,14 +11,12 @@ use tally_primitives::units::{Amount, AmountParseError};
 const SCHEME: &str = "tallystick:";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PaymentRequest {
     pub address: Address,
     pub amount: Option<Amount>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum UriError {
     #[error(transparent)]
     Address(#[from] AddressError),

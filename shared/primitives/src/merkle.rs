@@ -26,7 +26,6 @@ pub fn root_and_mutation(leaves: &[Wtxid]) -> (MerkleRoot, bool) {
 }
 
 /// Every row of the tree, from the leaves to the root. It has no row if there are no leaves.
-#[doc(hidden)]
 pub fn rows(leaves: &[Wtxid]) -> Vec<Vec<MerkleRoot>> {
     let first: Vec<Node> = leaves.iter().map(|leaf| leaf.to_bytes()).collect();
     let first = Some(first).filter(|row| !row.is_empty());

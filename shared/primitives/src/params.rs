@@ -17,7 +17,6 @@ use crate::transaction::{Output, Transaction};
 use crate::units::{Amount, Height};
 
 #[doc(inline)]
-#[doc(hidden)]
 pub use long_file::check_long_file;
 
 /// The largest network file, in bytes. The largest genesis block that can be stored fits in.
@@ -34,7 +33,6 @@ pub const MAX_GENESIS_MESSAGE: usize = 92;
 pub const LOCAL_TESTNET_MESSAGE: &str = "made by testnet up, ";
 
 /// The genesis message of a network of `testnet up --seed`, without its number.
-#[doc(hidden)]
 pub const SEEDED_TESTNET_MESSAGE: &str = "made by testnet up, seed ";
 
 /// A random name for the chain in a local testnet's directory. It changes when the network goes back or is made again.
@@ -205,7 +203,6 @@ impl Params {
     }
 
     /// The number of `testnet up --seed`, if that made this network. It has nothing to do with [`Params::seeds`].
-    #[doc(hidden)]
     pub fn testnet_seed(&self) -> Option<u64> {
         self.genesis_message.strip_prefix(SEEDED_TESTNET_MESSAGE)?.parse().ok()
     }

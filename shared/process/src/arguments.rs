@@ -88,7 +88,6 @@ fn tip(error: &Error) -> String {
 }
 
 /// The tip about a command, option or value that is similar to a mistyped one.
-#[doc(hidden)]
 pub fn similar_word(error: &Error) -> Option<String> {
     let kinds = [
         (ContextKind::SuggestedSubcommand, "subcommand"),

@@ -19,7 +19,6 @@ use crate::system::{
 };
 
 pub use clutter::{is_clutter, list_directory, remove_empty_directory};
-#[doc(hidden)]
 pub use read::{MAX_SMALL_BYTES, read, read_input, read_rest, read_text};
 pub use watched::WatchedFile;
 
@@ -171,7 +170,6 @@ pub fn replace_among_others(path: &Path, content: &[u8], readers: Readers) -> io
 
 /// Reads a file that [`replace_among_others`] writes. The writer's lock lasts a moment longer than the renaming, and on
 /// Windows it keeps readers out. So this waits for it.
-#[doc(hidden)]
 pub fn read_replaced(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     when_free(|| read(path, max_bytes))
 }

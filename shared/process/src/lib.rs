@@ -56,7 +56,6 @@ pub mod lookup;
 pub mod proxy;
 pub mod secret_output;
 #[cfg(feature = "secrets")]
-#[doc(hidden)]
 pub mod secrets;
 pub mod server;
 pub mod shell;
@@ -68,9 +67,7 @@ pub mod system;
 pub mod system_manager;
 pub mod table;
 pub mod tally;
-#[doc(hidden)]
 pub mod terminal;
 pub mod threads;
-#[doc(hidden)]
 pub mod waiting;
 pub mod wrap;

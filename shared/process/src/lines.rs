@@ -69,7 +69,6 @@ pub fn draw(text: &str) {
 
 /// Draws a line of progress over the last one; an empty text erases it. Returns false if standard error cannot do that:
 /// a log has no use for a bar that moves.
-#[doc(hidden)]
 pub fn draw_progress(text: impl Display) -> bool {
     let can_redraw = is_capable(&io::stderr());
     if can_redraw {

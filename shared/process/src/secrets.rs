@@ -13,7 +13,6 @@ pub use crate::system::keyboard::unbuffered_input;
 #[error(
     "this terminal does not send UTF-8, so letters would be lost: switch it to UTF-8, or type only ASCII characters"
 )]
-#[non_exhaustive]
 pub struct NotUtf8;
 
 /// An answer to a hidden question.

@@ -8,9 +8,6 @@ use tokio::runtime::Builder;
 use crate::system::{StopSignal, StopSignals, end_by, has_terminal};
 use crate::threads;
 
-/// The same as [`on_stop`], for programs that were written when services had a function of their own.
-pub use on_stop as on_stop_of_service;
-
 /// Calls `react` on a thread of its own, each time that the program is asked to stop. Both system and shell send a
 /// signal when a terminal closes, and only the first one counts: a second request means "stop at once".
 /// Without a terminal a hang-up does not count: programs that rotate logs send one to every service.
@@ -28,7 +25,6 @@ pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
 
 /// For a short command: a signal ends it as it ends any other, but `last_step` runs first. A signal that the caller
 /// ignores stays ignored. The signal itself ends the process, because otherwise a shell would continue its loop.
-#[doc(hidden)]
 pub fn before_ending(last_step: impl Fn() + Send + 'static) -> io::Result<()> {
     watch(StopSignals::catch_unless_ignored, move |signal| {
         last_step();

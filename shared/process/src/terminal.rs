@@ -10,7 +10,6 @@ use crate::system::{enable_escapes, has_utf8};
 
 /// The size of a terminal, in characters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Size {
     /// Its width.
     pub columns: u16,

@@ -33,7 +33,6 @@ pub fn spawn<T: Send + 'static>(name: &str, work: impl FnOnce() -> T + Send + 's
 
 /// Starts a runtime of tokio whose tasks go on while the caller does something else.
 #[cfg(feature = "signals")]
-#[doc(hidden)]
 pub fn runtime(workers: usize) -> io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_multi_thread().worker_threads(workers).enable_all().build().map_err(explain)
 }

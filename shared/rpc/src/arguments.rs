@@ -107,7 +107,6 @@ const MAX_NUMBER_LENGTH: usize = 20;
 
 /// Reads the parameters of a call from a command line. JSON stays JSON, and everything else is a text. A number is a
 /// text too where the method takes one.
-#[doc(hidden)]
 pub fn from_command_line(method: &str, words: &[String]) -> Vec<Value> {
     let params = Method::find(method).map_or(&[][..], |method| method.params);
 

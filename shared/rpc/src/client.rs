@@ -286,7 +286,6 @@ impl Client {
     }
 
     /// Sends several calls as one batch, and returns their results in the same order.
-    #[doc(hidden)]
     pub fn call_batch(
         &self,
         limit: Duration,

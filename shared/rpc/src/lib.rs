@@ -59,7 +59,6 @@ pub mod network;
 pub mod node_file;
 pub mod node_log;
 pub mod outbid;
-#[doc(hidden)]
 pub mod query;
 pub mod rights;
 pub mod rules;

@@ -17,7 +17,9 @@ const MIN_RAW_DIGITS: usize = 72;
 /// The length of the shortest address. Nobody wraps a shorter text, and `5 6` must not become block 56.
 const MIN_WRAPPED_LETTERS: usize = 60;
 
+/// What somebody wants to see.
 #[derive(Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the names say it")]
 pub enum Query {
     Overview,
     Mempool,
@@ -35,13 +37,16 @@ pub enum Query {
 
 /// What the user has called it, as in `show tx 1065`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the names say it")]
 pub enum Kind {
     Any,
     Block,
     Transaction,
 }
 
+/// Why words are not a query.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "each message explains its variant")]
 pub enum QueryError {
     #[error("name one thing to show")]
     NotOneThing,

@@ -51,7 +51,6 @@ impl ErrorReply {
     }
 
     /// Whether a share was refused because its job has ended. ckpool has no code for that, only two texts.
-    #[doc(hidden)]
     pub fn is_stale(&self) -> bool {
         const TEXTS_OF_CKPOOL: [&str; 2] = ["Stale", "Invalid JobID"];
 

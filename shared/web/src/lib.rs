@@ -25,7 +25,6 @@
 pub mod accepting;
 pub mod door;
 pub mod listener;
-#[doc(hidden)]
 pub mod live;
 pub mod page;
 pub mod pieces;

@@ -20,6 +20,7 @@ const SCRIPT: &str = include_str!("live.js");
 
 static HASH: LazyLock<String> = LazyLock::new(|| format!("sha256-{}", STANDARD.encode(sha256(SCRIPT.as_bytes()))));
 
+/// Answers a request for [`SCRIPT_PATH`].
 pub async fn script() -> Response {
     javascript(SCRIPT)
 }

@@ -14,7 +14,6 @@ use crate::mempool::{Entry, Mempool};
 
 impl BlockTemplate {
     /// Makes a template of this chain and mempool depend only on the chain and on the set of transactions.
-    #[doc(hidden)]
     #[must_use]
     pub fn repeatable(mut self, chain: &Chain, mempool: &Mempool) -> BlockTemplate {
         let params = chain.params();

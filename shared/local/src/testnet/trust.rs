@@ -29,7 +29,6 @@ const PLAIN_KEYS: &str = "accept-plaintext address-groups assume-valid block-fil
 /// A file that keeps programs from using a network's directory.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{} {problem}", file.display())]
-#[non_exhaustive]
 pub struct Untrusted {
     /// The network's directory.
     pub dir: PathBuf,

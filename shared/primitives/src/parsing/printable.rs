@@ -36,7 +36,6 @@ pub fn one_line(text: &str) -> String {
 }
 
 /// The part of a wrong value that an error repeats: the whole may have megabytes.
-#[doc(hidden)]
 pub fn quoted(value: &str) -> String {
     /// Enough for a coin, or for a node's identity with its address.
     const MAX_CHARACTERS: usize = 160;
@@ -45,7 +44,6 @@ pub fn quoted(value: &str) -> String {
 }
 
 /// The first characters of a text, and an ellipsis if there are more.
-#[doc(hidden)]
 pub fn start_of(text: &str, max_characters: usize) -> String {
     match text.char_indices().nth(max_characters) {
         Some((end, _)) => format!("{}…", &text[..end]),

@@ -55,7 +55,6 @@ pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
 }
 
 /// [`decode`] for a long file. If that is UTF-8, the text takes the memory of the bytes, which are then empty.
-#[doc(hidden)]
 pub fn decode_in_place(bytes: &mut Vec<u8>) -> Result<String, TextError> {
     if utf16_in(bytes).is_some() {
         return decode(bytes);
@@ -87,7 +86,6 @@ pub fn read_limited(mut source: impl Read, max_bytes: u64, into: &mut Vec<u8>) -
 }
 
 /// The error for a file that exceeds its limit. The caller names the file.
-#[doc(hidden)]
 pub fn too_large(max_bytes: u64) -> io::Error {
     io::Error::new(ErrorKind::FileTooLarge, format!("it has more than {max_bytes} bytes"))
 }

@@ -11,7 +11,6 @@ const MAX_MESSAGE_CHARACTERS: usize = 400;
 
 /// Shown as `line 3: magic: invalid type`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TomlMistake {
     /// Counted from 1. A field that is missing at the top has none.
     pub line: Option<usize>,
@@ -21,6 +20,7 @@ pub struct TomlMistake {
 }
 
 impl TomlMistake {
+    /// Finds the parser's error in the `text` that it has read.
     pub fn new(text: &str, error: &toml::de::Error) -> TomlMistake {
         // Programs show commands in backquotes.
         let mut problem = start_of(error.message(), MAX_MESSAGE_CHARACTERS).replace('`', "'").replace('\n', " ");

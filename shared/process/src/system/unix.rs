@@ -258,12 +258,8 @@ pub fn is_background_job() -> bool {
 
 /// Prepares a command that will outlive its caller. No child of this process inherits the caller's pipes and locks
 /// from here on, apart from the standard streams. The child still has to call [`leave_terminal`].
-pub fn detach(command: &mut Command) {
-    detach_with_files(command, &[]);
-}
-
-/// The same for a command that will read these files. It inherits the descriptors that they name, such as `/dev/fd/3`.
-pub fn detach_with_files(command: &mut Command, files: &[&Path]) {
+/// Of the `files` that it will read, it inherits those that are descriptors, such as `/dev/fd/3`.
+pub fn detach(command: &mut Command, files: &[&Path]) {
     const STANDARD_INPUT: i32 = 0;
     const FIRST_OTHER_DESCRIPTOR: i32 = 3;
 

@@ -294,13 +294,9 @@ pub fn is_background_job() -> bool {
 }
 
 /// Prepares a command that will outlive its caller: neither Ctrl-C nor the end of this console reaches it.
-pub fn detach(command: &mut Command) {
+/// It inherits none of the files that it will read: no path names a handle of this process.
+pub fn detach(command: &mut Command, _: &[&Path]) {
     command.creation_flags(NEW_PROCESS_GROUP | NO_WINDOW);
-}
-
-/// The same: no path names a handle of this process.
-pub fn detach_with_files(command: &mut Command, _: &[&Path]) {
-    detach(command);
 }
 
 /// Changes nothing: [`detach`] has started this process in another console.
@@ -342,7 +338,6 @@ pub fn limit_unsent<S>(_: &S, _: u32) {}
 
 /// On Windows, no process needs to work as another user: a new file inherits the permissions of its directory.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct OtherUser {}
 
 impl OtherUser {

@@ -111,7 +111,6 @@ impl Layout {
     }
 
     /// A directory that may no longer exist, only to find the processes that have its path on their command lines.
-    #[doc(hidden)]
     pub fn unopened(dir: &Path) -> Option<Layout> {
         let dir = std::path::absolute(dir).ok()?;
         let real = |above: &Path| Some(real_path(above).ok()?.join(dir.strip_prefix(above).ok()?));

@@ -6,7 +6,6 @@ pub mod people;
 pub mod programs;
 pub mod rules;
 pub mod saved;
-#[doc(hidden)]
 pub mod seed;
 pub mod wallets;
 

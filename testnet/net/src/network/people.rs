@@ -100,7 +100,6 @@ pub fn all(layout: &Layout, settings: &Settings) -> Result<Vec<Person>, Error> {
 }
 
 /// The index of the node that this person's wallet asks first. For an unknown name it is the first node.
-#[doc(hidden)]
 pub fn home_node(layout: &Layout, name: &str, node_count: usize) -> usize {
     let added = added_names(layout).unwrap_or_default();
     let mut names = FIRST_OWNERS.into_iter().chain(added.iter().map(String::as_str));

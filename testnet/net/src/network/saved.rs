@@ -9,9 +9,7 @@
 //! a directory of their own, and files of the operating system beside them ([`is_clutter`]).
 
 mod archive;
-#[doc(hidden)]
 pub mod replacement;
-#[doc(hidden)]
 pub mod restore;
 pub mod staging;
 mod stores;
@@ -74,7 +72,6 @@ impl Conditions {
     }
 
     /// The same with the links and miners of a restore, which wait for that `up`.
-    #[doc(hidden)]
     pub fn of_next_start(layout: &Layout, settings: &Settings) -> Conditions {
         let usual = Conditions::of_stopped(settings);
         Conditions { date: usual.date, ..replacement::conditions(layout).unwrap_or(usual) }

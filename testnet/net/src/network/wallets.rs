@@ -112,7 +112,6 @@ impl<'a> Wallet<'a> {
     /// Makes it ask its owner's home node first.
     ///
     /// Even `balance` sends a node the payments that it lacks. Through another node, they would cross a split.
-    #[doc(hidden)]
     pub fn by_way_of_home(self, nodes: &[NodeState]) -> Wallet<'a> {
         let home = home_node(self.layout, self.person, nodes.len());
         self.by_way_of(nodes, home)
@@ -149,13 +148,11 @@ impl<'a> Wallet<'a> {
         wallet.ask(&["words", "--yes", "--json"]).or_else(|error| wallet.ask(&["xpub", "--json"]).map_err(|_| error))
     }
 
-    #[doc(hidden)]
     pub fn has_keys_of(&self, seed: Seed) -> Result<bool, Error> {
         Ok(self.keys()? == json!({ "words": seed.words(self.person)? }))
     }
 
     /// What the owner has put into the wallet, and no recovery phrase brings back.
-    #[doc(hidden)]
     pub fn additions(&self) -> Result<Vec<&'static str>, Error> {
         let wallet = self.clone().offline();
         let has_labels = !wallet.run(&["labels", "export"], "")?.trim_ascii().is_empty();
@@ -303,7 +300,6 @@ impl<'a> Wallet<'a> {
     }
 
     /// Makes the wallet again as the seed gives it, with nothing of the old one.
-    #[doc(hidden)]
     pub fn renew_from(&self, seed: Seed) -> Result<(), Error> {
         self.replace(&seed.words(self.person)?, |_| Ok(()))?;
         remove(self.layout, self.person, &[NAMES, address_list::ENDING])?;

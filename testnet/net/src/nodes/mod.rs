@@ -32,7 +32,6 @@ pub use cables::{Cable, Wiring, delay};
 pub use homes::Homes;
 pub use links::{Health, Watch, client, client_with, missing, patient_client, raw_block, set_date_of_all};
 pub use plan::{Mining, Plan, Ports};
-#[doc(hidden)]
 pub use processes::require_ended;
 pub use processes::{end_child, end_ours, our_processes};
 

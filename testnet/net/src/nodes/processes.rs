@@ -62,7 +62,6 @@ fn wait_for_end<'a>(layout: &Layout, mut awaited: Vec<&'a OurProcess>, limit: Du
 }
 
 /// Fails if [`end_ours`] has left a node running, and names its process.
-#[doc(hidden)]
 pub fn require_ended(layout: &Layout) -> Result<(), Error> {
     let left = our_processes(layout);
     if left.is_empty() {

@@ -36,7 +36,6 @@ const MAX_BATCH_SECONDS: u32 = 3_600;
 const CONTINUE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The answer to a control, and what the user should know about it.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Outcome {
     pub answer: Answer,

@@ -44,7 +44,6 @@ pub use claim::Claim;
 pub use controls::PayOptions;
 pub use launch::Options;
 pub use mining::MINE_LIMIT;
-#[doc(hidden)]
 pub use mining::Outcome;
 pub use run_loop::Monitor;
 pub use steps::{Participant, SentPayment};

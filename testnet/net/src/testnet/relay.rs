@@ -74,7 +74,6 @@ impl Testnet {
 
     /// On a seeded network, waits until all nodes have what can reach them. Otherwise chance would decide whether a
     /// payment crosses a link that is cut next. Returns a warning if it gives up.
-    #[doc(hidden)]
     pub fn settle_if_seeded(&self) -> Option<String> {
         self.seed?;
         self.warning_about(&self.wait_for_neighbours())

@@ -14,7 +14,6 @@ use crate::nodes::peers::find_foreign_node;
 impl Testnet {
     /// Returns when the nodes are linked again. `forget` is called while no node runs, for those who remember the old
     /// state. It must not call this network.
-    #[doc(hidden)]
     pub fn restore(&self, request: &Request, forget: impl FnOnce()) -> Result<Reply, Error> {
         self.layout.check()?;
         self.supervisor().check_settings_of_running()?;

@@ -250,7 +250,6 @@ impl Book {
 
     /// [`Event::NewsPrinted`](super::Event::NewsPrinted) for a `send` without a purpose or `--again`. The failed
     /// cancellations of other orders stay news: the next line of a script may make one of those payments again.
-    #[doc(hidden)]
     pub fn note_news_printed_by_send(&mut self, view: &View) {
         let is_untold = |order: &Order| !order.is_payment_told && !order.doubt.has_cancellation_failed;
         let untold: Vec<bool> = self.orders.iter().map(is_untold).collect();

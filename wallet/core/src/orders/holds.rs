@@ -27,7 +27,6 @@ pub(super) struct Hold {
 
 impl Book {
     /// The transaction because of which this one is on hold.
-    #[doc(hidden)]
     pub fn held_by(&self, txid: &Txid) -> Option<Txid> {
         self.holds.get(txid).map(|hold| hold.rival).filter(|rival| rival != txid)
     }
@@ -70,7 +69,6 @@ impl Book {
     }
 
     /// Puts the unsent orders on hold for which a [substitute](Review::substitutes_for_unsent) pays the same amount.
-    #[doc(hidden)]
     pub fn hold_paid_otherwise(&mut self, view: &View, substitutes: &BTreeMap<Txid, Transaction>) {
         // Two unsent payments may be substitutes for each other. Once the first is on hold, the second is sent.
         let mut first_unchecked = 0;
@@ -88,7 +86,6 @@ impl Book {
     }
 
     /// Calls [`Book::hold_payments_against`] for the double spends that a node has.
-    #[doc(hidden)]
     pub fn hold_double_spent(&mut self, view: &View, is_own: &dyn Fn(&LockHash) -> bool) {
         for txid in self.review(view).strangers_that_conflict() {
             if let Some(rival) = self.graph.get(&txid).cloned() {
@@ -99,7 +96,6 @@ impl Book {
 
     /// Puts the payments on hold that `rival` would cancel, and returns them. `is_own` recognises the addresses of the
     /// wallet and of its policies.
-    #[doc(hidden)]
     pub fn hold_payments_against(&mut self, rival: &Transaction, is_own: &dyn Fn(&LockHash) -> bool) -> Vec<Txid> {
         let is_cancellation = rival.outputs.iter().all(|output| is_own(&output.lock));
         let hold = Hold { rival: rival.txid(), is_cancellation, is_told: false };

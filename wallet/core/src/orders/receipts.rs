@@ -300,7 +300,6 @@ impl Book {
 
     /// Keeps the attempts that can still confirm, their ancestors that are not final, and their rivals. The `unneeded`
     /// attempts stay only as ancestors or rivals of others.
-    #[doc(hidden)]
     pub fn forget_transactions(&mut self, view: &View, unneeded: &[Txid]) {
         let review = self.review(view);
         let open = self.attempts().filter(|attempt| attempt.stage != Stage::Dead && !unneeded.contains(&attempt.txid));

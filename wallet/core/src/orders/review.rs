@@ -322,7 +322,6 @@ impl<'a> Review<'a> {
     }
 
     /// The confirmed transaction that this attempt was meant to replace. If there is one, the attempt is too late.
-    #[doc(hidden)]
     pub fn confirmed_original(&self, txid: Txid) -> Option<Txid> {
         let order = self.book.order_with(&txid)?;
         let is_cancellation = order.attempt(&txid)?.is_cancellation;

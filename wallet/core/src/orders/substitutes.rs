@@ -87,7 +87,6 @@ impl Review<'_> {
 
     /// The transactions that may keep the wallet from sending an order again. A view has their recipients, but not
     /// their amounts. So [`Book::hold_paid_otherwise`] needs them whole.
-    #[doc(hidden)]
     pub fn substitutes_for_unsent(&self, order: &Order) -> Vec<Txid> {
         // A contract decides about its funding.
         if self.view.own_payments.is_empty() || order.contract.is_some() || self.status(order) != Status::Unsent {

@@ -24,7 +24,7 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     let mut fate = source.node.transaction_fate(txid, None)?;
     fate.learn_change(&source.owners);
     let picture = Picture { fate: &fate, owners: &source.owners };
-    let headline = fate.headline_with(&source.owners);
+    let headline = fate.headline(&source.owners);
     let outbid = match fate.place {
         Status::Waiting { .. } => find_outbid(&source.node, *txid).unwrap_or_default(),
         _ => None,
@@ -70,7 +70,7 @@ pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
     let address = picture.address(output.lock);
     let lines = vec![
         format!("{} {} TALLY{owner}, {status}", signs::shown(&sign), output.value.short()),
-        format!("  made by  {}  {}", short(&coin.txid), fate.headline_with(&source.owners)),
+        format!("  made by  {}  {}", short(&coin.txid), fate.headline(&source.owners)),
         format!("           {}", standing(source, fate.place)),
         format!("  address  {address}"),
         format!("\nCoin {coin}"),

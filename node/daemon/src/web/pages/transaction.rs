@@ -151,7 +151,7 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
         sighash,
         paging,
         outputs: outputs.collect(),
-        headline: story.fate.headline_with(story.owners),
+        headline: story.fate.headline(story.owners),
         lost_to: story.fate.lost_to.as_ref().map(RivalRow::of),
         won_against: story.fate.won_against.as_ref().map(RivalRow::of),
         outbid: None,

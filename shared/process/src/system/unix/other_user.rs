@@ -11,7 +11,6 @@ use rustix::process::{Gid, Uid, getegid, geteuid, getgid, getuid};
 /// While this exists, the thread has the rights of another user, and its new files belong to that user. Threads that it
 /// starts in that time keep those rights.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct OtherUser {
     user: Uid,
     group: Gid,

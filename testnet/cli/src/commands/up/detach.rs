@@ -8,7 +8,7 @@ use tally_net::files::Error;
 use tally_net::network::programs;
 use tally_net::terminal::{print_line, tell_line};
 use tally_process::lines::say;
-use tally_process::system::{detach_with_files, leave_terminal};
+use tally_process::system::{detach, leave_terminal};
 
 use super::UpArgs;
 
@@ -25,7 +25,7 @@ pub(super) fn start(args: &UpArgs) -> Result<(), Error> {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
 
     let files = [&args.from, &args.certificate.tls_certificate, &args.certificate.tls_key];
-    detach_with_files(&mut command, &Vec::from_iter(files.into_iter().filter_map(|file| file.as_deref())));
+    detach(&mut command, &Vec::from_iter(files.into_iter().filter_map(|file| file.as_deref())));
     let mut child = command.spawn().map_err(program.start_error())?;
 
     let lines = child.stdout.take().into_iter().flat_map(|output| BufReader::new(output).lines().map_while(Result::ok));
