@@ -10,7 +10,7 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use crate::conflict::Outcome;
-use crate::human::large_number;
+use crate::human::{counted, large_number};
 use crate::miner_name::MinerName;
 use crate::owners::Owners;
 
@@ -184,8 +184,8 @@ impl Standing {
 
 impl Fork {
     pub fn headline(&self) -> String {
-        let active = counted(self.active.length as usize, "block");
-        let other = counted(self.other.length as usize, "block");
+        let active = counted(self.active.length, "block");
+        let other = counted(self.other.length, "block");
 
         let contest = match self.standing {
             Standing::LessWork => format!("{active} against {}", self.other.length),
@@ -199,7 +199,7 @@ impl Fork {
     pub fn active_caption(&self) -> Caption {
         let state = match self.blocks_since {
             0 => "the active chain".to_owned(),
-            since => format!("the active chain, with {} since", counted(since as usize, "more block")),
+            since => format!("the active chain, with {} since", counted(since, "more block")),
         };
         Caption { work: self.describe_work(&self.active), state }
     }
@@ -227,7 +227,7 @@ impl Fork {
         let decimals = (1..=MAX_DECIMALS).find(|each| large_number(active, *each) != large_number(other, *each));
 
         let hashes = large_number(side.work.to_f64(), decimals.unwrap_or(1));
-        format!("{} with {hashes} hashes of work", counted(side.length as usize, "block"))
+        format!("{} with {hashes} hashes of work", counted(side.length, "block"))
     }
 
     /// Why the node follows the one side and not the other.
@@ -292,7 +292,7 @@ impl Fork {
         }
 
         if self.unread_blocks > 0 {
-            let blocks = counted(self.unread_blocks as usize, "block");
+            let blocks = counted(self.unread_blocks, "block");
             remarks.push(format!("This node could not look at the payments of {blocks}."));
         } else if self.payments.is_empty() {
             remarks.push("The other branch has no payments.".to_owned());
@@ -374,10 +374,6 @@ impl fmt::Display for Payment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} TALLY", self.parties.as_deref().unwrap_or("a payment of"), self.paid.short())
     }
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

@@ -244,5 +244,12 @@ impl ShortId {
     }
 }
 
+/// "1 node", "3 nodes".
+pub fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    let plural = if count == "1" { "" } else { "s" };
+    format!("{count} {noun}{plural}")
+}
+
 #[cfg(test)]
 mod tests;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use tally_present::human::ShortId;
+use tally_present::human::counted;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::Height;
 use tally_testnet_core::topology::node_name;
-use tally_testnet_core::words::counted;
 use tally_ui::model::{Event, PaymentView};
 
 /// How long a line waits for the names of a payment, or for more nodes with the same reorg.

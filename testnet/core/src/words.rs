@@ -1,16 +1,8 @@
 //! Counts and shares, as people write them.
 
-use std::fmt::Display;
 use std::ops::RangeInclusive;
 
 use serde_json::Value;
-
-/// "1 node", "3 nodes".
-pub fn counted(count: impl Display, noun: &str) -> String {
-    let count = count.to_string();
-    let plural = if count == "1" { "" } else { "s" };
-    format!("{count} {noun}{plural}")
-}
 
 /// A number without its fraction.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a cast from f64 saturates")]

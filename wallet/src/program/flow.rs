@@ -13,6 +13,7 @@
 
 use tally_present::drawing;
 use tally_present::flow::{self, CoinState};
+use tally_present::human::counted;
 use tally_primitives::address::Address;
 use tally_primitives::units::{Amount, Height};
 use tally_process::signs;
@@ -93,8 +94,4 @@ impl Flow {
             .map(|(drawing, text)| format!("{}{text}", signs::shown(&drawing)).trim_end().to_owned())
             .collect()
     }
-}
-
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use tally_kernels::{BIP_320_MASK, CoinbaseWork, Engine, EngineConfig, Job, Kernel, Report, kernel};
 use tally_present::drawing;
-use tally_present::human::HashRate;
+use tally_present::human::{HashRate, counted};
 use tally_primitives::pow::Target;
 use tally_process::system::process_cpu_seconds;
 use tally_process::table::Table;
@@ -319,7 +319,7 @@ fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
         mhs if mhs >= 1.0 => format!("{mhs:.1} million hashes a second (MH/s)"),
         mhs => format!("{:.0} hashes a second (H/s)", mhs * 1e6),
     };
-    let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, threads(best.threads))];
+    let mut lines = vec![format!("{figure}, with {} on {}", best.kernel, counted(best.threads, "thread"))];
     lines.extend(best.quota.filter(|_| limit.is_none()).map(quota_warning));
     lines.extend(busy_warning(run, best, limit));
     lines.push(String::new());
@@ -346,7 +346,11 @@ fn report(run: &Run, limit: Option<f64>, layout: Layout) -> String {
     for (row, limit) in rows.iter().filter_map(|row| Some((row, limit?))) {
         let rate = HashRate::new(row.mhs() * 1e6);
         let over = 100.0 * row.over_limit(limit);
-        lines.push(format!("{} on {} under the limit: {rate}, {over:+.2} %", row.kernel, threads(row.threads)));
+        lines.push(format!(
+            "{} on {} under the limit: {rate}, {over:+.2} %",
+            row.kernel,
+            counted(row.threads, "thread")
+        ));
     }
 
     lines.push(if layout == Layout::Summary {
@@ -374,12 +378,8 @@ fn busy_warning(run: &Run, best: &Measured, limit: Option<f64>) -> Option<String
         "warning: the machine is busy: {} on {} got {percent:.0} % of the CPU time.\n\
          An idle machine would reach about {idle:.1} MH/s.",
         row.kernel,
-        threads(row.threads)
+        counted(row.threads, "thread")
     ))
-}
-
-fn threads(count: usize) -> String {
-    format!("{count} thread{}", if count == 1 { "" } else { "s" })
 }
 
 /// A line for each row, below the number of its threads. A column without any value is left out.
@@ -413,7 +413,7 @@ fn table(run: &Run, rows: &[&Measured], layout: Layout) -> Vec<String> {
     let mut body = align(rows, &columns).lines().into_iter();
     let mut lines: Vec<String> = body.by_ref().take(2).collect();
     for same_threads in rows.chunk_by(|one, next| one.threads == next.threads) {
-        lines.push(threads(same_threads[0].threads));
+        lines.push(counted(same_threads[0].threads, "thread"));
         lines.extend(body.by_ref().take(same_threads.len()));
     }
     lines

@@ -12,7 +12,7 @@ use output::Printer;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tally_kernels::chance;
-use tally_present::human::{self, HashRate};
+use tally_present::human::{self, HashRate, counted};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::parsing::printable::{self, one_line};
 use tally_primitives::units::Height;
@@ -317,12 +317,12 @@ pub(super) fn event_text(event: &ReportEvent, shares: bool) -> Option<String> {
         ReportEvent::Work { .. } => return None,
         ReportEvent::Started { payee, threads, kernel, limit } => {
             let limit = limit.map_or_else(String::new, |limit| format!(", at most {}", HashRate::new(limit)));
-            let plural = if *threads == 1 { "" } else { "s" };
+            let threads = counted(threads, "thread");
             let payee = match payee {
                 Payee::Address(address) => format!("for {address}"),
                 Payee::User(user) => format!("as {user}"),
             };
-            format!("mining {payee}: {threads} thread{plural}, kernel {kernel}{limit}")
+            format!("mining {payee}: {threads}, kernel {kernel}{limit}")
         }
         ReportEvent::Connected { url } => format!("work from {url}"),
         ReportEvent::Result(submission) => return result_text(submission),

@@ -10,7 +10,7 @@ use tally_node_core::chain::store::StoreError;
 use tally_present::clocks::{Age, BlockTime, NodeDate};
 use tally_present::date;
 use tally_present::flow::CoinState;
-use tally_present::human::ShortId;
+use tally_present::human::{ShortId, counted};
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::parsing::printable::is_misleading;
@@ -279,7 +279,7 @@ pub(super) fn rate(rate: FeeRate) -> String {
 }
 
 pub(super) fn count(number: usize, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(number as u64), if number == 1 { "" } else { "s" })
+    counted(grouped(number as u64), noun)
 }
 
 /// A height, if the text is one. A hash may also have only digits, but is longer.

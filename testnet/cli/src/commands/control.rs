@@ -8,6 +8,7 @@ use tally_net::network::{NodeState, Programs, State, Wallet, people};
 use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
 use tally_net::testnet::Survey;
+use tally_present::human::counted;
 use tally_process::lines::say;
 use tally_rpc::node_file::REFUSED_FILE;
 use tally_testnet_core::answer::{Answer, Pair};
@@ -15,7 +16,6 @@ use tally_testnet_core::controls::Action;
 use tally_testnet_core::refusal::BAD_REQUEST;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::node_name;
-use tally_testnet_core::words::counted;
 
 use super::{CommonArgs, nodes, parse_node, requests};
 

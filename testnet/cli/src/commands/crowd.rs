@@ -4,12 +4,12 @@ use clap::{Args as ClapArgs, ValueEnum};
 use tally_net::files::Error;
 use tally_net::terminal::print_done;
 use tally_present::human::ShortId;
+use tally_present::human::counted;
 use tally_process::lines::say;
 use tally_process::tally::commands_in;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::crowd::BUDGET_TALLY;
-use tally_testnet_core::words::counted;
 
 use super::{CommonArgs, requests};
 

@@ -12,11 +12,11 @@ use tally_net::files::{Error, FIRST_OWNERS, Layout};
 use tally_net::network::{self};
 use tally_net::nodes::{our_processes, require_ended};
 use tally_net::terminal::{confirm, print_json, print_line};
+use tally_present::human::counted;
 use tally_primitives::parsing::printable::one_line;
 use tally_process::files::{FileLock, is_held};
 use tally_process::lines::say;
 use tally_process::shell;
-use tally_testnet_core::words::counted;
 
 use super::DirArgs;
 

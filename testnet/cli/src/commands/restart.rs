@@ -7,11 +7,11 @@ use tally_net::files::copy::Version;
 use tally_net::files::{self, Error};
 use tally_net::nodes::own_program::OwnProgram;
 use tally_net::terminal::print_done;
+use tally_present::human::counted;
 use tally_process::lines::say;
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::state::{Agreement, NetworkState};
-use tally_testnet_core::words::counted;
 
 use super::control::{current_state, in_words};
 use super::{CommonArgs, nodes, parse_node, requests};

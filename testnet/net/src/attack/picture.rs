@@ -3,12 +3,13 @@
 use tally_present::drawing;
 use tally_present::flow::CoinState;
 use tally_present::human::ShortId;
+use tally_present::human::counted;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_testnet_core::attack::bill::Bill;
 use tally_testnet_core::attack::{AttackState, Coins, Phase, Verdict};
 use tally_testnet_core::languages::LocalizedMessage;
-use tally_testnet_core::words::{counted, percent};
+use tally_testnet_core::words::percent;
 
 use crate::terminal::Colours;
 

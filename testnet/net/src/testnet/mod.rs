@@ -21,13 +21,14 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_present::human::counted;
 use tally_primitives::sync::lock;
 use tally_process::tally::typed;
 use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::{Mining, NetworkState};
 use tally_testnet_core::topology::{self, Link};
-use tally_testnet_core::words::{counted, whole};
+use tally_testnet_core::words::whole;
 
 use crate::cleanup::delete_all;
 use crate::files::holder::{Holder, StopRequest};

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde::{Serialize, Serializer};
 use serde_json::json;
+use tally_present::payment_request::PaymentRequest;
 use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable::one_line;
@@ -27,7 +28,6 @@ use crate::program::ids::{TypedCoin, TypedTxid};
 use crate::program::options::pasted;
 use crate::program::{Context, ProgramError, Result};
 use crate::sources::{NodesError, Scope};
-use tally_present::payment_request::PaymentRequest;
 
 #[derive(Debug, Args)]
 pub struct AddressArgs {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
+use tally_present::human::counted;
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
@@ -30,7 +31,6 @@ use crate::files::replace::FileLock;
 use crate::files::state_file::{StateFile, check_free, relative};
 use crate::payments::{OnlineWallet, WalletError, swap_name};
 use crate::program::advice::{AdvisedCommand, ShownTxid};
-use crate::program::flow::counted;
 use crate::program::person::file_or_person;
 use crate::program::{Context, Result, command_for, prompt};
 

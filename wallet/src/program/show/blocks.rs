@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use tally_present::clocks::BlockTime;
 use tally_present::date;
 use tally_present::flow::{self, Parties};
+use tally_present::human::counted;
 use tally_present::owners::Owners;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
@@ -22,7 +23,6 @@ use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
 use super::source::Source;
 use super::{MAX_ROWS, Result, ShowError, Shown, findable, left_out};
-use crate::program::flow::counted;
 use crate::program::{table, wait};
 
 const LAST_BLOCKS: usize = 10;

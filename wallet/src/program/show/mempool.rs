@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use tally_present::clocks::NodeDate;
 use tally_present::flow::CROWD_MEMO;
+use tally_present::human::counted;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_process::signs;
@@ -16,7 +17,6 @@ use tally_rpc::mempool::{MempoolEntry, MempoolQueue, QueuedBlock};
 use super::blocks::{fetch, summary};
 use super::source::Source;
 use super::{MAX_ROWS, Result, Shown, left_out, short};
-use crate::program::flow::counted;
 use crate::program::table;
 
 /// The most signs in a row of the queue. A small block has one for each transaction.

@@ -3,6 +3,7 @@
 use serde_json::json;
 use tally_consensus::RuleId;
 use tally_present::fate::Found;
+use tally_present::human::counted;
 use tally_primitives::block::{Block, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
 use tally_primitives::transaction::Transaction;
@@ -12,7 +13,6 @@ use tally_rpc::rules::{Known, Outcome, Refusal, RuleReport, Step};
 use super::blocks::summary;
 use super::source::Source;
 use super::{Result, ShowError, Shown, short};
-use crate::program::flow::counted;
 
 /// For `--raw`: the bytes of a transaction or a block that the node has.
 pub fn bytes_of(source: &Source, found: &Found) -> Result<Shown> {

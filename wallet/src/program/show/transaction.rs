@@ -7,6 +7,7 @@ use tally_present::date;
 use tally_present::drawing;
 use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
 use tally_present::flow::{CoinState, Role, is_commitment};
+use tally_present::human::counted;
 use tally_present::owners::Owners;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
@@ -17,7 +18,7 @@ use tally_process::signs;
 use super::source::Source;
 use super::{Result, ShowError, Shown, short, way};
 use crate::ledger::{readable, saturating_sum};
-use crate::program::flow::{Flow, Row, coinbase_remark, counted};
+use crate::program::flow::{Flow, Row, coinbase_remark};
 use crate::program::outbid::find_outbid;
 
 pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {

@@ -12,8 +12,8 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use tally_net::files::{self, Error};
 use tally_net::terminal::{print_line, progress_bar};
 use tally_net::web::parse_url;
+use tally_present::human::counted;
 use tally_testnet_core::languages::Language;
-use tally_testnet_core::words::counted;
 
 use paper::{Paper, Sheet};
 use questions::{Topic, ask};

@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use tally_net::files::Layout;
 use tally_net::network::Settings;
 use tally_present::flow::rounded;
+use tally_present::human::counted;
 use tally_primitives::units::Amount;
 use tally_rpc::client::Client;
 use tally_system::network::{Net, nodes};
-use tally_testnet_core::words::counted;
 
 /// The price, and the subsidy of a block.
 const FIFTY_TALLY: i64 = 5_000_000_000;

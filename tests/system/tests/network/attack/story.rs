@@ -4,9 +4,9 @@ use std::process::Command;
 use std::{env, thread};
 
 use serde_json::Value;
+use tally_present::human::counted;
 use tally_system::network::{Background, Net, outcome};
 use tally_testing::isolated;
-use tally_testnet_core::words::counted;
 
 use super::facts::{Facts, assert_says, block_with, number, record};
 
