@@ -465,7 +465,7 @@ fn raw(content: Vec<u8>, name: &str) -> Result<Vec<u8>> {
     }
 }
 
-/// Raw headers can look like UTF-16, but not like ASCII: that must be hex, or it is another file.
+/// Raw headers never look like ASCII text: that must be hex, or it is another file.
 fn hex_in(content: &[u8]) -> Option<String> {
     text::decode(content).ok().filter(|text| text.is_ascii()).map(|text| hex_digits(&text))
 }

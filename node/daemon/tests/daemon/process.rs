@@ -388,7 +388,8 @@ fn no_chain_begins_without_its_disk() {
     let known = std::fs::read_to_string(&disks).unwrap();
     std::fs::write(&disks, [b"caf\xe9\n", known.as_bytes()].concat()).unwrap();
     assert!(refused().contains("disks: line 1 is not UTF-8"), "a file that cannot be read still protects");
-    std::fs::write(&disks, known.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+    std::fs::write(&disks, format!("\u{feff}{known}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())
+        .unwrap();
     assert!(refused().contains("its disk is not mounted at /dev/shm;"), "an editor has saved the file");
     std::fs::remove_dir(&data_dir).unwrap();
 

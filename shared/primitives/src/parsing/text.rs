@@ -4,13 +4,17 @@
 //! | bytes | written by |
 //! |---|---|
 //! | UTF-8, with or without a byte order mark | most programs; Windows and spreadsheets with the mark |
-//! | UTF-16 in either order, with or without a mark | PowerShell's `>`, "Unicode" in Notepad |
+//! | UTF-16 in either order, with the mark | PowerShell's `>`, "Unicode" in Notepad |
 //! | lines that end with CR LF or CR | Windows; spreadsheets on a Mac |
 //!
 //! Spaces stay, because they matter in some kinds of files.
 
-use core::{mem, str};
+use core::mem;
+use std::borrow::Cow;
 use std::io::{self, ErrorKind, Read};
+
+use encoding_rs::{Encoding, UTF_8};
+use zeroize::Zeroize;
 
 /// The byte order mark, once it is decoded.
 pub const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -30,8 +34,8 @@ pub enum TextError {
     /// A file of an office program, which holds much more than the text.
     #[error("it is a document, not plain text: save it as text, or a table as CSV")]
     Document,
-    /// Text has no zeros.
-    #[error("it is not text")]
+    /// Text has no zeros. They also show UTF-16 that lacks its byte order mark.
+    #[error("it is not text, or it is UTF-16 without a byte order mark: save text as UTF-8")]
     NotText,
 }
 
@@ -47,20 +51,16 @@ impl From<TextError> for io::Error {
 
 /// The text of a file, without a byte order mark, and with `\n` alone between its lines.
 pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
-    let text = match utf16_in(bytes) {
-        Some(utf16) => utf16.to_utf8()?,
-        None => check_utf8(bytes)?.as_bytes().to_vec(),
-    };
-    Ok(into_plain_text(text))
+    Ok(into_plain_text(characters_of(bytes)?.into_owned().into_bytes()))
 }
 
 /// [`decode`] for a long file. If that is UTF-8, the text takes the memory of the bytes, which are then empty.
 pub fn decode_in_place(bytes: &mut Vec<u8>) -> Result<String, TextError> {
-    if utf16_in(bytes).is_some() {
-        return decode(bytes);
-    }
+    let mark_length = match characters_of(bytes)? {
+        Cow::Borrowed(text) => bytes.len() - text.len(),
+        Cow::Owned(text) => return Ok(into_plain_text(text.into_bytes())),
+    };
 
-    let mark_length = bytes.len() - check_utf8(bytes)?.len();
     bytes.drain(..mark_length);
     Ok(into_plain_text(mem::take(bytes)))
 }
@@ -133,52 +133,33 @@ pub fn hex_digits(text: &str) -> String {
     joined
 }
 
-/// The text after the byte order mark.
-fn check_utf8(bytes: &[u8]) -> Result<&str, TextError> {
+/// The text after the byte order mark, which says how the bytes are encoded. Without a mark they are UTF-8.
+fn characters_of(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
     if DOCUMENTS.iter().any(|start| bytes.starts_with(start)) {
         return Err(TextError::Document);
     }
-
-    let text = str::from_utf8(bytes).map_err(|error| {
-        let before = &bytes[..error.valid_up_to()];
-        TextError::NotUtf8 { line: 1 + before.iter().filter(|byte| **byte == b'\n').count() }
-    })?;
-    if text.contains('\0') { Err(TextError::NotText) } else { Ok(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text)) }
-}
-
-/// The bytes after the byte order mark, and their order.
-struct Utf16<'a> {
-    bytes: &'a [u8],
-    unit: fn([u8; 2]) -> u16,
-}
-
-fn utf16_in(bytes: &[u8]) -> Option<Utf16<'_>> {
-    Some(match bytes {
-        [0xff, 0xfe, rest @ ..] => Utf16 { bytes: rest, unit: u16::from_le_bytes },
-        [0xfe, 0xff, rest @ ..] => Utf16 { bytes: rest, unit: u16::from_be_bytes },
-        // Without a mark, the zero beside the first letter shows the order.
-        [1..=u8::MAX, 0, ..] => Utf16 { bytes, unit: u16::from_le_bytes },
-        [0, 1..=u8::MAX, ..] => Utf16 { bytes, unit: u16::from_be_bytes },
-        _ => return None,
-    })
-}
-
-impl Utf16<'_> {
-    fn to_utf8(&self) -> Result<Vec<u8>, TextError> {
-        let (pairs, rest) = self.bytes.as_chunks::<2>();
-        let letters = || char::decode_utf16(pairs.iter().map(|pair| (self.unit)(*pair)));
-
-        let length: Result<usize, _> = letters().map(|letter| letter.map(char::len_utf8)).sum();
-        let length = length.ok().filter(|_| rest.is_empty()).ok_or(TextError::DamagedUtf16)?;
-        if pairs.contains(&[0, 0]) {
-            return Err(TextError::NotText);
-        }
-
-        // The text may be a secret, and a string that grows leaves copies in memory.
-        let mut text = String::with_capacity(length);
-        text.extend(letters().flatten());
-        Ok(text.into_bytes())
+    // No encoding of a text has two such zeros. So a long binary file is refused before it is copied.
+    if bytes.as_chunks().0.contains(&[0, 0]) {
+        return Err(TextError::NotText);
     }
+
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    let error = if text.contains('\0') {
+        TextError::NotText
+    } else if !is_malformed {
+        return Ok(text);
+    } else if encoding == UTF_8 {
+        let before = &bytes[..Encoding::utf8_valid_up_to(bytes)];
+        TextError::NotUtf8 { line: before.split(|byte| *byte == b'\n').count() }
+    } else {
+        TextError::DamagedUtf16
+    };
+
+    // The text may be a secret.
+    if let Cow::Owned(mut copy) = text {
+        copy.zeroize();
+    }
+    Err(error)
 }
 
 /// Replaces CR LF and CR by LF, without making a copy.

@@ -110,7 +110,7 @@ fn a_file_in_utf16_gets_a_readable_line() {
     let home = tempfile::tempdir().unwrap();
     let file = Disks::read(home.path()).unwrap().file;
     fs::create_dir(file.parent().unwrap()).unwrap();
-    fs::write(file, Vec::from_iter("/disk\t/disk/a\r\n".encode_utf16().flat_map(u16::to_le_bytes))).unwrap();
+    fs::write(file, Vec::from_iter("\u{feff}/disk\t/disk/a\r\n".encode_utf16().flat_map(u16::to_le_bytes))).unwrap();
 
     add(home.path(), "/disk/b");
     assert!(is_remembered(home.path(), "/disk/a"));

@@ -124,7 +124,6 @@ fn files_may_be_saved_and_sent_by_other_programs() {
     for (how, bytes) in [
         ("with a byte order mark", format!("\u{feff}{text}").into_bytes()),
         ("in UTF-16", to_utf16(&format!("\u{feff}{text}"))),
-        ("in UTF-16 without a mark", to_utf16(&text)),
         ("with line ends of Windows", text.replace('\n', "\r\n").into_bytes()),
         ("indented", text.replace('\n', "\n    ").into_bytes()),
         ("in one line", text.replace('\n', " ").into_bytes()),

@@ -86,7 +86,7 @@ fn a_new_line_does_not_damage_the_last_one() {
     let directory = tempfile::tempdir().expect("a directory");
     let known = KnownServers::new(directory.path().join("known-servers"));
     let line = format!("attic:1 {ONE}");
-    let in_utf16: Vec<u8> = line.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let in_utf16: Vec<u8> = format!("\u{feff}{line}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for old in [line.into_bytes(), in_utf16] {
         fs::write(known.path(), old).expect("written");
         known.add("cellar:1", ONE).expect("written");

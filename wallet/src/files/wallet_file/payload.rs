@@ -71,11 +71,11 @@ impl Parts {
     pub fn of(file: &[u8]) -> Result<Parts, String> {
         let decode_text = |bytes| text::decode(bytes).map(Zeroizing::new).map_err(|_| "it is not text".to_owned());
 
-        // UTF-16 has zeros among its first bytes.
+        // UTF-16 begins with a mark that is not UTF-8.
         let decoded;
         let text = match str::from_utf8(file) {
-            Ok(text) if !file.iter().take(2).any(|byte| *byte == 0) => text,
-            _ => {
+            Ok(text) => text,
+            Err(_) => {
                 decoded = decode_text(file)?;
                 &decoded
             }

@@ -12,7 +12,7 @@ fn a_raw_header_is_never_taken_for_text() {
 
 #[test]
 fn hex_is_read_in_any_encoding() {
-    let utf16: Vec<u8> = "0x4E\n4e".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = "\u{feff}0x4E\n4e".encode_utf16().flat_map(u16::to_le_bytes).collect();
     assert_eq!(raw(utf16, "a file").unwrap(), [0x4e, 0x4e]);
     assert!(raw(b"headers".to_vec(), "a file").is_err());
 }

@@ -10,22 +10,18 @@ fn every_ordinary_encoding_gives_the_same_text() {
         let text = decode(&bytes).unwrap();
         assert_eq!(text.trim_end(), TEXT.trim_end(), "{form}");
     }
-    // Without a mark, only the zeros show that it is UTF-16.
-    let units: Vec<u16> = TEXT.encode_utf16().collect();
-    let little: Vec<u8> = units.iter().flat_map(|unit| unit.to_le_bytes()).collect();
-    let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
-    assert_eq!((decode(&little).as_deref(), decode(&big).as_deref()), (Ok(TEXT), Ok(TEXT)));
     assert_eq!(decode(b"").as_deref(), Ok(""));
 }
 
 #[test]
 fn unreadable_text_names_the_cause() {
-    let cases: [(&[u8], TextError, &str); 7] = [
+    let cases: [(&[u8], TextError, &str); 8] = [
         (b"one\nZo\xeb\n", TextError::NotUtf8 { line: 2 }, "line 2 is not UTF-8"),
         (b"\xff\xfea", TextError::DamagedUtf16, "damaged UTF-16"),
         // Half of a pair.
         (b"\xff\xfe\x00\xd8", TextError::DamagedUtf16, "save the file as UTF-8"),
         (b"ab\0", TextError::NotText, "not text"),
+        (b"a\0b\0", TextError::NotText, "UTF-16 without a byte order mark: save text as UTF-8"),
         // A workbook, and what TextEdit saves.
         (b"PK\x03\x04\x14\0\x06\0", TextError::Document, "save it as text, or a table as CSV"),
         (b"{\\rtf1\\ansi abandon}", TextError::Document, "not plain text"),
