@@ -13,7 +13,7 @@ use tally_lanes::avx2::{
 use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
 
-pub struct Avx2;
+pub(crate) struct Avx2;
 
 impl Kernel for Avx2 {
     fn name(&self) -> &'static str {

@@ -12,7 +12,7 @@ use tally_lanes::opaque;
 use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
 
-pub struct Avx512;
+pub(crate) struct Avx512;
 
 impl Kernel for Avx512 {
     fn name(&self) -> &'static str {

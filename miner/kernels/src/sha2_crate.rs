@@ -11,7 +11,7 @@ use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
 use crate::sha256::{digest, meets};
 
-pub struct Sha2Crate;
+pub(crate) struct Sha2Crate;
 
 impl Kernel for Sha2Crate {
     fn name(&self) -> &'static str {

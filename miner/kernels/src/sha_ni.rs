@@ -25,7 +25,7 @@ use crate::candidates;
 use crate::prepared::{Hit, Kernel, Prepared};
 use crate::start::{self, DIGEST_BITS, HEADER_BITS, ONE_BIT};
 
-pub struct ShaNi;
+pub(crate) struct ShaNi;
 
 impl Kernel for ShaNi {
     fn name(&self) -> &'static str {

@@ -38,7 +38,7 @@ impl WallClock {
     }
 
     /// How far it was set forward to become `later`, in milliseconds.
-    pub const fn millis_to(self, later: WallClock) -> i64 {
+    pub(crate) const fn millis_to(self, later: WallClock) -> i64 {
         later.ahead_millis.saturating_sub(self.ahead_millis)
     }
 }
@@ -88,7 +88,7 @@ impl<K: Ord + Copy, const CAPACITY: usize, V> Recent<K, CAPACITY, V> {
         self.remove_range(*key..=*key);
     }
 
-    pub fn remove_range(&mut self, range: RangeInclusive<K>) {
+    pub(crate) fn remove_range(&mut self, range: RangeInclusive<K>) {
         while let Some(key) = self.items.range(range.clone()).next().map(|(key, _)| *key) {
             self.items.remove(&key);
         }

@@ -17,7 +17,7 @@ pub const MAX_SECONDS_AHEAD: u32 = 2 * 60 * 60;
 pub const VERSION_TOP_BITS: u32 = 0b001 << 29;
 
 /// The bits that HDR-07 looks at.
-pub const VERSION_TOP_MASK: u32 = 0b111 << 29;
+pub(crate) const VERSION_TOP_MASK: u32 = 0b111 << 29;
 
 /// What the chain knows about the block that a header names as its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

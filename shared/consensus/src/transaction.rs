@@ -11,10 +11,10 @@ use crate::error::{RuleError, ValueFault};
 pub const MAX_MEMO_SIZE: usize = 80;
 
 /// The shortest memo of a coinbase, in bytes: it begins with the block's height (BLK-05).
-pub const MIN_COINBASE_MEMO_SIZE: usize = COINBASE_HEIGHT_SIZE;
+pub(crate) const MIN_COINBASE_MEMO_SIZE: usize = COINBASE_HEIGHT_SIZE;
 
 /// The longest memo of a coinbase, in bytes. It has room for the numbers that miners count up, and for a name.
-pub const MAX_COINBASE_MEMO_SIZE: usize = 100;
+pub(crate) const MAX_COINBASE_MEMO_SIZE: usize = 100;
 
 /// Where a transaction is found. Only the first one of a block may have no inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub fn check_loose_transaction(transaction: &Transaction) -> Result<(), RuleErro
 ///
 /// # Errors
 /// The first rule that is broken.
-pub fn check_transaction_at(transaction: &Transaction, place: Place) -> Result<(), RuleError> {
+pub(crate) fn check_transaction_at(transaction: &Transaction, place: Place) -> Result<(), RuleError> {
     check_inputs_and_outputs_present(transaction, place)?;
     check_output_values(transaction)?;
     check_inputs_distinct(transaction)?;

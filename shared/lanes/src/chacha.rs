@@ -11,7 +11,7 @@ use std::array::from_fn;
 use crate::avx2::{self, LANES, Word, load, splat, store, xor};
 
 /// Numbers of 16 bits in the part of each stream that is added.
-pub const NUMBERS: usize = 1024;
+pub(crate) const NUMBERS: usize = 1024;
 
 /// Words of a block.
 const WORDS: usize = 16;

@@ -59,7 +59,7 @@ impl Lookup {
     }
 
     /// Notes a question to a node however far away it is. Returns false if it was asked before.
-    pub fn ask_anyway(&mut self, contact: Contact) -> bool {
+    pub(crate) fn ask_anyway(&mut self, contact: Contact) -> bool {
         let candidate = self.add(contact, None, 1);
         let is_new = candidate.state == State::New;
         if is_new {

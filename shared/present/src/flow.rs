@@ -115,7 +115,7 @@ pub fn coinbase_source(height: Option<Height>) -> &'static str {
 }
 
 /// A picture has room for this many inputs, and as many outputs.
-pub const MOST_DRAWN: usize = 4;
+pub(crate) const MOST_DRAWN: usize = 4;
 
 /// Coins that are drawn as one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -132,7 +132,7 @@ pub fn fold(values: &[Amount]) -> (Vec<usize>, Option<Pile>) {
 }
 
 /// Like [`fold`], but the coin that the reader follows is never in the pile.
-pub fn fold_around(values: &[Amount], followed: Option<usize>) -> (Vec<usize>, Option<Pile>) {
+pub(crate) fn fold_around(values: &[Amount], followed: Option<usize>) -> (Vec<usize>, Option<Pile>) {
     let mut drawn: Vec<usize> = (0..values.len()).collect();
     if values.len() <= MOST_DRAWN {
         return (drawn, None);

@@ -9,7 +9,7 @@ use tally_primitives::serde_as_text;
 use tally_primitives::transaction::{COINBASE_HEIGHT_SIZE, Transaction};
 
 /// The longest name, in bytes. With height, slashes and extra nonce, the memo stays below rule TX-04's 100.
-pub const MAX_MINER_NAME_BYTES: usize = 64;
+pub(crate) const MAX_MINER_NAME_BYTES: usize = 64;
 
 /// Comes before and after the name in the memo.
 const SLASH: char = '/';

@@ -61,7 +61,7 @@ impl Owners {
     }
 
     /// The role of each output, if the payer is known to own one of them. Otherwise [`flow::roles`] must guess.
-    pub fn known_roles(&self, transaction: &Transaction) -> Option<Vec<Role>> {
+    pub(crate) fn known_roles(&self, transaction: &Transaction) -> Option<Vec<Role>> {
         let payer = self.payer(transaction)?;
         let role = |output: &Output| if self.of(&output.lock) == Some(payer) { Role::Change } else { Role::Payment };
 

@@ -38,10 +38,6 @@ fn amount_note(text: &str) -> &'static str {
 }
 
 impl PaymentRequest {
-    pub fn new(address: Address, amount: Option<Amount>) -> PaymentRequest {
-        PaymentRequest { address, amount }
-    }
-
     /// Refuses addresses of other networks.
     pub fn parse_for(text: &str, params: &Params) -> Result<PaymentRequest, UriError> {
         read(text, |address| Address::parse_for(address, params))

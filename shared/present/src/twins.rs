@@ -11,7 +11,7 @@ use tally_primitives::parsing::text::{is_invisible, plain_sign};
 /// Whether two networks differ, but have the same genesis block. A signature covers its hash, and nothing else of a
 /// network, so each accepts the other's signed payments. (Nodes of one network may differ in ports, seeds and
 /// deployments.)
-pub fn are_twins(one: &Params, other: &Params) -> bool {
+pub(crate) fn are_twins(one: &Params, other: &Params) -> bool {
     let common = |params: &Params| Params {
         peer_port: 0,
         rpc_port: 0,

@@ -114,12 +114,12 @@ pub fn sha256d(data: &[u8]) -> [u8; 32] {
 }
 
 /// SHA-256 of each message, in much less time than one by one where the processor has no instructions for it.
-pub fn sha256_each<M: AsRef<[u8]>>(messages: &[M]) -> Vec<[u8; 32]> {
+pub(crate) fn sha256_each<M: AsRef<[u8]>>(messages: &[M]) -> Vec<[u8; 32]> {
     Prefix::new(&[]).digests(messages)
 }
 
 /// SHA-256d of each message.
-pub fn sha256d_each<M: AsRef<[u8]>>(messages: &[M]) -> Vec<[u8; 32]> {
+pub(crate) fn sha256d_each<M: AsRef<[u8]>>(messages: &[M]) -> Vec<[u8; 32]> {
     sha256_each(&sha256_each(messages))
 }
 
@@ -148,7 +148,7 @@ impl HashTag {
     }
 
     /// The same results as [`HashTag::hash`] for each message, in less time.
-    pub fn hash_each<M: AsRef<[u8]>>(&self, messages: &[M]) -> Vec<[u8; 32]> {
+    pub(crate) fn hash_each<M: AsRef<[u8]>>(&self, messages: &[M]) -> Vec<[u8; 32]> {
         self.prefix().digests(messages)
     }
 

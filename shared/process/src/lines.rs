@@ -77,21 +77,5 @@ pub fn draw_progress(text: impl Display) -> bool {
     can_redraw
 }
 
-/// An output for programs that continue when nobody reads it. What cannot be written is lost without an error.
-#[derive(Clone, Debug)]
-pub struct Lossy<W>(pub W);
-
-impl<W: Write> Write for Lossy<W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let _ = self.0.write_all(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        let _ = self.0.flush();
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ const LETTERS_PER_MISTAKE: usize = 3;
 const SHORTEST_BEGINNING: usize = 3;
 
 /// Whether a typed word is the known one with a typo, or its beginning.
-pub fn may_mean(typed: &str, known: &str) -> bool {
+pub(crate) fn may_mean(typed: &str, known: &str) -> bool {
     let is_beginning = typed.len() >= SHORTEST_BEGINNING && known.starts_with(typed);
     is_beginning || nearest(typed, [known].into_iter()).is_some()
 }

@@ -10,7 +10,7 @@ pub fn width(text: &str) -> usize {
 
 /// The side of its column that a cell touches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Align {
+pub(crate) enum Align {
     /// For words.
     Left,
     /// For numbers.

@@ -78,7 +78,7 @@ impl Auth {
     }
 
     /// What is in [`auth::TOKEN_VARIABLE`] or [`auth::CERTIFICATE_VARIABLE`] of the environment, if there is anything.
-    pub fn from_environment() -> Option<Auth> {
+    pub(crate) fn from_environment() -> Option<Auth> {
         let variable = |name| std::env::var(name).ok().map(|value| value.trim().to_owned()).filter(|v| !v.is_empty());
         let certificate = || variable(auth::CERTIFICATE_VARIABLE).map(|path| Auth::Certificate(path.into()));
         variable(auth::TOKEN_VARIABLE).map(Auth::Token).or_else(certificate)

@@ -11,7 +11,7 @@ pub const INVALID_REQUEST: i32 = -32600;
 /// There is no such method.
 pub const METHOD_NOT_FOUND: i32 = -32601;
 /// A parameter is missing, is one too many, or has a name that the method does not know.
-pub const INVALID_PARAMS: i32 = -32602;
+pub(crate) const INVALID_PARAMS: i32 = -32602;
 /// Something went wrong in the node itself.
 pub const INTERNAL_ERROR: i32 = -32603;
 
@@ -20,7 +20,7 @@ pub const MISC_ERROR: i32 = -1;
 /// The user or token may not call this method.
 pub const FORBIDDEN: i32 = -2;
 /// A parameter has the wrong JSON type.
-pub const TYPE_ERROR: i32 = -3;
+pub(crate) const TYPE_ERROR: i32 = -3;
 /// An address or key is not valid, or a block, transaction or mempool entry does not exist.
 pub const INVALID_ADDRESS_OR_KEY: i32 = -5;
 /// The request needs more memory than the node allows.

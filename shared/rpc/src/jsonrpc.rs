@@ -9,7 +9,7 @@ use crate::error::{INVALID_REQUEST, PARSE_ERROR, RpcError};
 /// The most values and names in a body. Parsed, a short one needs up to a hundred times the memory of its text. The
 /// longest sensible requests, lists of ids and addresses, have half as many. The parser also refuses nesting that is
 /// more than 127 levels deep.
-pub const MAX_VALUES: usize = 250_000;
+pub(crate) const MAX_VALUES: usize = 250_000;
 
 /// The style of a request, and so of its answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -45,7 +45,7 @@ use crate::security::Encrypted;
 mod tests;
 
 /// How long a stranger may take until the end of a request's headers, counted from its connection or its last answer.
-pub const HEADER_LIMIT: Duration = Duration::from_secs(10);
+pub(crate) const HEADER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Decides whether a request proves who sent it.
 type Knows = Arc<dyn Fn(&mut Parts) -> bool + Send + Sync>;

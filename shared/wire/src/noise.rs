@@ -22,7 +22,7 @@ pub const PREAMBLE: [u8; 8] = *b"TALLYNX1";
 pub const MAX_MESSAGE_BYTES: usize = 65_535;
 
 /// Bytes at the end of each message which prove that nobody changed it.
-pub const TAG_BYTES: usize = 16;
+pub(crate) const TAG_BYTES: usize = 16;
 
 /// The most bytes that one message can carry.
 pub const MAX_PLAIN_BYTES: usize = MAX_MESSAGE_BYTES - TAG_BYTES;

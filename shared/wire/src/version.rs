@@ -85,7 +85,7 @@ pub struct Version {
 
 impl Version {
     /// Whether `text` can be a [`Version::user_agent`], which programs print on terminals.
-    pub fn is_user_agent(text: &str) -> bool {
+    pub(crate) fn is_user_agent(text: &str) -> bool {
         text.len() <= crate::limits::MAX_USER_AGENT_BYTES && text.bytes().all(|byte| matches!(byte, b' '..=b'~'))
     }
 }

@@ -219,7 +219,7 @@ impl<W: Write> Screen<W> {
     }
 
     /// Call this after the user pressed Enter: the terminal has moved the cursor down by this many lines.
-    pub fn cursor_went_down(&mut self, lines: usize) {
+    pub(crate) fn cursor_went_down(&mut self, lines: usize) {
         if self.drawn > 0 {
             self.drawn += lines;
         }

@@ -32,7 +32,7 @@ impl VirtualTime {
         self.0 / 1_000
     }
 
-    pub const fn plus_micros(self, micros: u64) -> VirtualTime {
+    pub(crate) const fn plus_micros(self, micros: u64) -> VirtualTime {
         VirtualTime(self.0.saturating_add(micros))
     }
 

@@ -16,7 +16,7 @@ use self::branch_and_bound::{Goal, Tolerance};
 use crate::ledger::saturating_sum;
 
 /// The expected fee rate when a coin is spent later, like Bitcoin Core's `-consolidatefeerate`.
-pub const LONG_TERM_RATE: FeeRate = FeeRate::from_notches_per_byte(10);
+pub(crate) const LONG_TERM_RATE: FeeRate = FeeRate::from_notches_per_byte(10);
 
 /// Instead of making change, a payment may exceed the requested fee rate by this much.
 const MAX_EXCESS_RATE: FeeRate = FeeRate::from_notches_per_byte(1);
@@ -51,7 +51,7 @@ impl Target {
     }
 
     /// How much a transaction of `size` bytes may leave to the fee instead of making change.
-    pub fn most_excess(&self, size: usize) -> Amount {
+    pub(crate) fn most_excess(&self, size: usize) -> Amount {
         let worthless = self.rate.fee_for(self.change_size).checked_add(self.good_change());
         MAX_EXCESS_RATE.fee_for(size).min(worthless.unwrap_or(Amount::ZERO))
     }
@@ -68,7 +68,7 @@ impl Target {
 }
 
 /// A [`Target::seed`]. Any number that nobody else knows will do. The same coins lead to the same seed, so that a dry run shows the real payment.
-pub fn seed_of<'a>(amount: Amount, coins: impl Iterator<Item = &'a OutPoint>) -> u64 {
+pub(crate) fn seed_of<'a>(amount: Amount, coins: impl Iterator<Item = &'a OutPoint>) -> u64 {
     coins.fold(amount.to_notches(), |seed, coin| {
         let bytes = coin.txid.as_bytes().first_chunk().copied().unwrap_or_default();
         seed.rotate_left(7) ^ u64::from_le_bytes(bytes) ^ u64::from(coin.index)

@@ -31,7 +31,7 @@ impl Context {
     /// Reads a name, an address or a link of any network.
     pub fn request_in(&self, text: &str) -> Result<PaymentRequest> {
         match text.parse() {
-            Ok(name) => Ok(PaymentRequest::new(self.address_named(&name)?, None)),
+            Ok(name) => Ok(PaymentRequest { address: self.address_named(&name)?, amount: None }),
             Err(_) => text.parse::<PaymentRequest>().map_err(|error| self.with_own_prefix(error.into())),
         }
     }

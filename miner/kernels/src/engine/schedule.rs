@@ -13,7 +13,7 @@ use std::time::Duration;
 pub const CREDIT_MAX: Duration = Duration::from_secs(1);
 
 /// How much too early a piece may begin. It is not worth sleeping for less.
-pub const SLACK: Duration = Duration::from_millis(2);
+pub(crate) const SLACK: Duration = Duration::from_millis(2);
 
 /// The time that one reservation covers.
 const PIECE: Duration = Duration::from_millis(10);
@@ -97,7 +97,7 @@ impl Limiter {
     }
 
     /// Returns the unused hashes of a slot to the schedule.
-    pub fn give_back(&mut self, slot: &Slot, unused: u32) {
+    pub(crate) fn give_back(&mut self, slot: &Slot, unused: u32) {
         if let Some(rate) = self.rate
             && slot.setting == self.setting
         {

@@ -66,7 +66,7 @@ impl CoinsCache {
     }
 
     /// The coins at `outpoints`, in that order. They do not stay in memory, since a block is about to spend them.
-    pub fn get_to_spend(
+    pub(crate) fn get_to_spend(
         &self,
         store: &dyn ChainStore,
         outpoints: &[OutPoint],
@@ -112,7 +112,7 @@ impl CoinsCache {
     }
 
     /// Number of coin operations that the next change set has.
-    pub fn dirty_len(&self) -> usize {
+    pub(crate) fn dirty_len(&self) -> usize {
         self.dirty.len()
     }
 

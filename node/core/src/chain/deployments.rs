@@ -101,7 +101,7 @@ impl Chain {
     }
 
     /// The version of a block on the tip whose miner is ready for every change that this node knows.
-    pub fn signalling_version(&self) -> u32 {
+    pub(crate) fn signalling_version(&self) -> u32 {
         let deployments = self.deployments().into_iter();
         let wanted = deployments.filter(|(_, status)| status.state.wants_signals());
         wanted.fold(VERSION_TOP_BITS, |version, (deployment, _)| version | 1 << deployment.bit)

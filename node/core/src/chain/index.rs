@@ -78,7 +78,7 @@ impl Entry {
         self.invalid || self.invalid_ancestor
     }
 
-    pub fn to_record(&self) -> IndexRecord {
+    pub(crate) fn to_record(&self) -> IndexRecord {
         IndexRecord { header: self.header, height: self.height, status: self.status, invalid: self.invalid }
     }
 }
@@ -155,7 +155,7 @@ impl BlockIndex {
     }
 
     /// Finds a header without hashing it: most that arrive are known. `None` does not mean that it is unknown.
-    pub fn find_without_hashing(&self, header: &Header) -> Option<EntryId> {
+    pub(crate) fn find_without_hashing(&self, header: &Header) -> Option<EntryId> {
         let is_it = |id: &EntryId| self.get(*id).header == *header;
         if is_it(&self.best_header) {
             return Some(self.best_header);
@@ -188,7 +188,7 @@ impl BlockIndex {
         self.insert_hashed(header, header.hash())
     }
 
-    pub fn insert_hashed(&mut self, header: Header, hash: BlockHash) -> Option<EntryId> {
+    pub(crate) fn insert_hashed(&mut self, header: Header, hash: BlockHash) -> Option<EntryId> {
         self.add(header, hash, BlockStatus::HeaderOnly, false)
     }
 
@@ -267,7 +267,7 @@ impl BlockIndex {
     }
 
     /// Notes that the body is lost: the block and its descendants cannot be the tip until it is there again.
-    pub fn set_body_lost(&mut self, id: EntryId) {
+    pub(crate) fn set_body_lost(&mut self, id: EntryId) {
         self.get_mut(id).status = BlockStatus::HeaderOnly;
         self.bodies_lost += 1;
         for id in self.subtree(id) {
@@ -276,16 +276,16 @@ impl BlockIndex {
         }
     }
 
-    pub fn set_connected(&mut self, id: EntryId) {
+    pub(crate) fn set_connected(&mut self, id: EntryId) {
         self.get_mut(id).status = BlockStatus::Connected;
     }
 
     /// Puts a block in the order in which blocks became possible tips.
-    pub fn set_sequence(&mut self, id: EntryId, sequence: u64) {
+    pub(crate) fn set_sequence(&mut self, id: EntryId, sequence: u64) {
         self.get_mut(id).sequence = sequence;
     }
 
-    pub fn set_invalid(&mut self, id: EntryId) {
+    pub(crate) fn set_invalid(&mut self, id: EntryId) {
         for descendant in self.subtree(id) {
             self.get_mut(descendant).invalid_ancestor |= descendant != id;
         }
@@ -294,7 +294,7 @@ impl BlockIndex {
     }
 
     /// Removes the mark from a block, its ancestors and descendants. Returns those that were marked themselves.
-    pub fn clear_invalid(&mut self, id: EntryId) -> Vec<EntryId> {
+    pub(crate) fn clear_invalid(&mut self, id: EntryId) -> Vec<EntryId> {
         let mut changed: Vec<EntryId> = self.ancestry(id).filter(|id| self.get(*id).invalid).collect();
         changed.extend(self.subtree(id).into_iter().filter(|other| *other != id && self.get(*other).invalid));
         for id in &changed {

@@ -248,7 +248,7 @@ impl Chain {
     }
 
     /// The ids of a block's transactions; those of the latest blocks are not hashed again.
-    pub fn block_ids(&self, hash: &BlockHash, block: &Block) -> Arc<BlockIds> {
+    pub(crate) fn block_ids(&self, hash: &BlockHash, block: &Block) -> Arc<BlockIds> {
         self.ids.get(hash).map_or_else(|| Arc::new(BlockIds::of(block)), Arc::clone)
     }
 

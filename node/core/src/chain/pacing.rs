@@ -63,13 +63,13 @@ impl Chain {
     }
 
     /// Whether the chain has left this tip for a better one and is at a worse one now: [`Chain::activate`] paused.
-    pub fn is_underway_from(&self, old_tip: &BlockHash) -> bool {
+    pub(crate) fn is_underway_from(&self, old_tip: &BlockHash) -> bool {
         let old_tip = self.index.find(old_tip).map(|id| Candidate::of(&self.index, id));
         old_tip > Some(Candidate::of(&self.index, self.tip_id())) && self.activation_pending()
     }
 
     /// How the active chain has changed since this block was its tip.
-    pub fn changes_since(&self, old_tip: &BlockHash) -> TipChange {
+    pub(crate) fn changes_since(&self, old_tip: &BlockHash) -> TipChange {
         self.index.find(old_tip).map_or_else(TipChange::default, |id| self.active.changes_since(&self.index, id))
     }
 

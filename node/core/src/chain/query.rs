@@ -27,7 +27,7 @@ impl Chain {
     /// The first block that has to go from the active chain so that its median time past is before `time`, if any but
     /// genesis has to: of a chain that was mined with a wrong clock. Other nodes refuse it while one such block is
     /// left.
-    pub fn first_dated_from(&self, time: u32) -> Option<BlockHash> {
+    pub(crate) fn first_dated_from(&self, time: u32) -> Option<BlockHash> {
         // The median never falls along a chain, so a binary search finds where it reaches `time`.
         let raised = self.active.blocks().partition_point(|id| self.index.median_time_past(*id) < time);
         let window = self.active.blocks().get(raised.saturating_sub(MEDIAN_TIME_SPAN - 1)..=raised)?;
@@ -128,7 +128,7 @@ impl Chain {
         Ok(self.filter_reader().filters(from, to, target_bytes)?)
     }
 
-    pub fn filters_made(&self) -> u64 {
+    pub(crate) fn filters_made(&self) -> u64 {
         self.filters.count()
     }
 

@@ -50,7 +50,7 @@ impl Chain {
     /// Has the store read through all coins before a block is marked invalid because of them: a disk that has lost a
     /// coin must not make the node refuse an honest block forever. This happens once for each tip, so an attacker who
     /// wants to keep the store busy pays with the work of a block each time.
-    pub fn audit_before_blaming(&mut self) -> Result<(), ChainError> {
+    pub(crate) fn audit_before_blaming(&mut self) -> Result<(), ChainError> {
         let tip = self.tip().hash;
         if self.damage.audited != Some(tip) {
             self.store.audit()?;
@@ -92,7 +92,7 @@ impl Chain {
         self.damage.lost.contains(hash)
     }
 
-    pub fn restore_body(&mut self, id: EntryId, block: Arc<Block>, ids: &BlockIds) -> Result<(), ChainError> {
+    pub(crate) fn restore_body(&mut self, id: EntryId, block: Arc<Block>, ids: &BlockIds) -> Result<(), ChainError> {
         let entry = self.index.get(id);
         let hash = entry.hash;
         check_block_with(&block, &ids.wtxids, entry.height).map_err(|error| ChainError::Rule { hash, error })?;

@@ -46,7 +46,7 @@ impl Chain {
     }
 
     /// The indexes of a block's transactions whose witnesses are not known to be good.
-    pub fn unchecked_places(&self, ids: &BlockIds, undo: &BlockUndo, height: Height) -> Vec<usize> {
+    pub(crate) fn unchecked_places(&self, ids: &BlockIds, undo: &BlockUndo, height: Height) -> Vec<usize> {
         self.witnesses.uncached(ids, undo, height)
     }
 
@@ -75,13 +75,9 @@ impl Chain {
         self.witnesses.assume_valid(hash);
     }
 
-    pub fn is_assumed_valid(&self, id: EntryId) -> bool {
-        self.witnesses.is_assumed_valid(&self.index, id)
-    }
-
     /// Checks about `inputs` witnesses of the block that is to be connected next. True while there are more: then call
     /// it again before [`Chain::activate`], which would check all the rest at once.
-    pub fn verify_ahead(&mut self, inputs: usize) -> bool {
+    pub(crate) fn verify_ahead(&mut self, inputs: usize) -> bool {
         let next = self.next_to_verify();
         let ahead = next.and_then(|id| self.witnesses.take_ahead(id).or_else(|| self.look_ahead(id, inputs)));
         self.witnesses.check_ahead(ahead)

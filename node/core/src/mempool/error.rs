@@ -93,7 +93,7 @@ impl MempoolError {
     }
 
     /// Whether it may still be valid in a block: only this node's own limits are against it, or it comes too early.
-    pub fn is_relay_policy(&self) -> bool {
+    pub(crate) fn is_relay_policy(&self) -> bool {
         !matches!(
             self,
             Self::Rule(_)

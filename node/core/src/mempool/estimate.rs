@@ -18,7 +18,7 @@ use tally_primitives::units::{FeeRate, Height};
 use crate::input::{SavedError, decode_saved, encode_saved};
 
 #[derive(Debug, Clone, Default)]
-pub struct Estimator {
+pub(crate) struct Estimator {
     /// By number. Empty buckets are missing.
     buckets: BTreeMap<usize, RateBucket>,
     /// How many transactions wait, by height and by bucket. Those of more than [`MAX_TARGET_BLOCKS`] are one height.

@@ -236,7 +236,7 @@ const HALF_LIFE_MILLIS: u64 = 12 * 60 * 60 * 1000;
 /// A minimum fee rate that rises when the mempool is full, and falls again with time. Without it, a full mempool would
 /// accept a transaction, evict it at once, and accept the next one like it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct FeeFloor {
+pub(crate) struct FeeFloor {
     rate: FeeRate,
     since: Timestamp,
 }

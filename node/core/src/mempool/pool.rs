@@ -181,7 +181,7 @@ impl Pool {
     }
 
     /// Whether a transaction with exactly these witnesses is here.
-    pub fn contains_wtxid(&self, wtxid: &Wtxid) -> bool {
+    pub(crate) fn contains_wtxid(&self, wtxid: &Wtxid) -> bool {
         self.by_wtxid.contains_key(wtxid)
     }
 

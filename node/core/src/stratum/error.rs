@@ -45,11 +45,11 @@ impl Refusal {
     }
 
     /// Whether honest miners cause this too: just after a new tip, with an extension, or as a proxy for a refused user.
-    pub fn is_harmless(&self) -> bool {
+    pub(crate) fn is_harmless(&self) -> bool {
         matches!(self, Refusal::StaleJob | Refusal::UnknownMethod { .. } | Refusal::Unauthorized { .. })
     }
 
-    pub fn to_reply(&self) -> ErrorReply {
+    pub(crate) fn to_reply(&self) -> ErrorReply {
         ErrorReply::new(self.code(), self.to_string())
     }
 }

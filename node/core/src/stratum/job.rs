@@ -112,7 +112,7 @@ pub struct Share {
 }
 
 #[derive(Clone, Debug)]
-pub struct GoodShare {
+pub(crate) struct GoodShare {
     /// The difficulty that counts for the miner's hash rate.
     pub credit: Difficulty,
     /// Set when the share's hash is low enough for a block.
@@ -120,10 +120,10 @@ pub struct GoodShare {
 }
 
 /// Bytes of extranonce1, which the server chooses.
-pub const EXTRANONCE1_SIZE: usize = 4;
+pub(crate) const EXTRANONCE1_SIZE: usize = 4;
 
 /// Bytes of extranonce2, which the miner counts up.
-pub const EXTRANONCE2_SIZE: usize = 8;
+pub(crate) const EXTRANONCE2_SIZE: usize = 8;
 
 /// Bytes of the node's tag, chosen at random when it starts.
 pub const TAG_SIZE: usize = 8;
@@ -171,7 +171,7 @@ impl Job {
     /// Checks a share, and remembers it if it is good. `date` is the node's, which refuses later blocks.
     ///
     /// A hash that meets the block's target always counts, also where shares must be harder than a block.
-    pub fn check_share(&mut self, share: &Share, date: Timestamp) -> Result<GoodShare, Refusal> {
+    pub(crate) fn check_share(&mut self, share: &Share, date: Timestamp) -> Result<GoodShare, Refusal> {
         let template = &self.work.template;
         let latest = date.as_seconds().saturating_add(MAX_SECONDS_AHEAD);
         if share.time < template.min_time || share.time > latest {

@@ -524,7 +524,7 @@ impl Vardiff {
 
 /// A miner's hash rate, estimated from its shares: each counts for the hashes that it takes on average.
 #[derive(Clone, Debug)]
-pub struct Meter {
+pub(crate) struct Meter {
     started: Timestamp,
     /// (number of a piece, hashes in it), oldest first.
     pieces: VecDeque<(u64, f64)>,

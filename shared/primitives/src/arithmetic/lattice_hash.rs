@@ -21,7 +21,7 @@ use crate::hash::{HashTag, SetDigest, sha256, sha256_each};
 pub const LANES: usize = 1024;
 
 /// Bytes of a vector: each number has 16 bits.
-pub const STATE_SIZE: usize = LANES * 2;
+pub(crate) const STATE_SIZE: usize = LANES * 2;
 
 /// The sum of the vectors of a set's elements.
 #[derive(Clone, Copy, PartialEq, Eq)]

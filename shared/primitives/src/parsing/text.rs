@@ -113,7 +113,7 @@ pub fn plain_sign(letter: char) -> char {
 }
 
 /// Names the first such sign in a line, for a reader who sees nothing wrong there.
-pub fn explain_sign(line: &str) -> Option<String> {
+pub(crate) fn explain_sign(line: &str) -> Option<String> {
     let sign = line.chars().find(|letter| plain_sign(*letter) != *letter)?;
     let plain = if sign.is_whitespace() { "space".to_owned() } else { plain_sign(sign).to_string() };
     Some(format!("a program has written U+{:04X} in place of the keyboard's {plain}", u32::from(sign)))

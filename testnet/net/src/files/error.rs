@@ -155,7 +155,7 @@ impl Error {
     }
 
     /// The same error with exit code 1. The wallet's own codes are for commands that pay.
-    pub fn without_code(self) -> Error {
+    pub(crate) fn without_code(self) -> Error {
         match self {
             Error::Refused { message, hint, .. } => Error::Refused { message, hint, code: 1 },
             other => other,

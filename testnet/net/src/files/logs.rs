@@ -12,12 +12,12 @@ use std::time::Duration;
 const MAX_BYTES: u64 = 8 << 20;
 
 /// How often a running network checks the size of its logs.
-pub const CHECK_EVERY: Duration = Duration::from_secs(1);
+pub(crate) const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// The start of a log identifies it, because the first line has a timestamp.
 const FINGERPRINT_BYTES: u64 = 256;
 
-pub fn old_path(log: &Path) -> PathBuf {
+pub(crate) fn old_path(log: &Path) -> PathBuf {
     log.with_extension("log.old")
 }
 

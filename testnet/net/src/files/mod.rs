@@ -225,7 +225,7 @@ impl Layout {
         Error::NotRunning { dir: self.dir.clone() }
     }
 
-    pub fn not_in_sync(&self, waited: Duration, missing: String) -> Error {
+    pub(crate) fn not_in_sync(&self, waited: Duration, missing: String) -> Error {
         Error::NotInSync { seconds: waited.as_secs(), missing, dir: self.dir.clone() }
     }
 
@@ -322,7 +322,7 @@ impl Layout {
     }
 
     /// The blocks since that checkpoint, one on each line.
-    pub fn exported_blocks(&self, name: &str) -> PathBuf {
+    pub(crate) fn exported_blocks(&self, name: &str) -> PathBuf {
         self.node_dir(name).join("exported-blocks.hex")
     }
 
@@ -471,7 +471,7 @@ pub fn replace_private(path: &Path, content: &str) -> Result<(), Error> {
 }
 
 /// Makes a directory for its owner alone, unless it exists.
-pub fn make_private_directory(path: &Path) -> Result<(), Error> {
+pub(crate) fn make_private_directory(path: &Path) -> Result<(), Error> {
     files::create_directory(path).map_err(Error::file("make the directory", path))
 }
 
@@ -535,7 +535,7 @@ pub fn json_in<T: DeserializeOwned>(path: &Path) -> Option<T> {
 }
 
 /// Replaces a JSON file, laid out for people.
-pub fn save_json(path: &Path, value: &impl Serialize) -> Result<(), Error> {
+pub(crate) fn save_json(path: &Path, value: &impl Serialize) -> Result<(), Error> {
     let text = serde_json::to_string_pretty(value);
     let text = text.map_err(Error::system("write JSON"))?;
     replace(path, &(text + "\n"))

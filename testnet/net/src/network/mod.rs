@@ -48,7 +48,7 @@ pub const MAX_NODES: u8 = 30;
 pub const MAX_RATE: f64 = 1e12;
 
 /// The slowest link. With a longer delay, nodes would take a peer for dead.
-pub const MAX_DELAY: Duration = Duration::from_secs(5);
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(5);
 
 /// What alice and bob have at the start.
 const FIRST_TALLY: u64 = 1_000;
@@ -144,12 +144,12 @@ pub fn refuse_strangers(layout: &Layout) -> Result<(), Error> {
 }
 
 /// The same for a directory in which a network will start: there may be wallets, which `up` does not change.
-pub fn refuse_strangers_beside_wallets(layout: &Layout) -> Result<(), Error> {
+pub(crate) fn refuse_strangers_beside_wallets(layout: &Layout) -> Result<(), Error> {
     unless_network(layout, refuse_all_but_wallets(layout))
 }
 
 /// Fails if the directory contains anything but the lock and wallets, or if a wallet has a name that `up` needs.
-pub fn refuse_all_but_wallets(layout: &Layout) -> Result<(), Error> {
+pub(crate) fn refuse_all_but_wallets(layout: &Layout) -> Result<(), Error> {
     refuse_other_files(layout, |name| {
         people::name_in(name).is_some() || wallets::owner_of(name).is_some_and(|owner| !people::is_reserved(owner))
     })

@@ -39,7 +39,7 @@ impl Added {
 
     /// Whether this person has brought a wallet along. If the person's file is damaged, the wallet counts as such:
     /// nobody may lose anything by that.
-    pub fn has_brought(layout: &Layout, name: &str) -> bool {
+    pub(crate) fn has_brought(layout: &Layout, name: &str) -> bool {
         Added::load(layout, name).map_or(true, |added| added.is_some_and(|added| !added.is_made_here))
     }
 
@@ -70,12 +70,12 @@ pub fn parse_name(text: &str) -> Result<String, String> {
 }
 
 /// Whether `up` or an attack makes a wallet of this name.
-pub fn is_reserved(name: &str) -> bool {
+pub(crate) fn is_reserved(name: &str) -> bool {
     FIRST_OWNERS.contains(&name) || name == ATTACKER
 }
 
 /// The person's name, if this is the name of an added person's file.
-pub fn name_in(file: &str) -> Option<&str> {
+pub(crate) fn name_in(file: &str) -> Option<&str> {
     file.strip_suffix(PERSON_ENDING).filter(|name| parse_name(name).is_ok())
 }
 

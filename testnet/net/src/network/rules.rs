@@ -64,7 +64,7 @@ fn new_rules() -> Deployment {
 }
 
 /// Writes the network file for nodes without the newest rules.
-pub fn save_old(layout: &Layout) -> Result<(), Error> {
+pub(crate) fn save_old(layout: &Layout) -> Result<(), Error> {
     let old = Params { deployments: Vec::new(), ..load(layout)? };
     files::replace(&layout.old_network_file(), &old.to_toml())
 }
@@ -86,12 +86,12 @@ pub fn named(name: &str) -> Result<Params, Error> {
 }
 
 /// Whether the network file in a directory is one that `up` made.
-pub fn is_made_by_up(layout: &Layout) -> bool {
+pub(crate) fn is_made_by_up(layout: &Layout) -> bool {
     load(layout).is_ok_and(|params| params.is_local_testnet())
 }
 
 /// The target for which this hash rate needs one spacing, on average.
-pub fn easiest_target(hashrate: u64, spacing_seconds: u32) -> CompactTarget {
+pub(crate) fn easiest_target(hashrate: u64, spacing_seconds: u32) -> CompactTarget {
     // With fewer, the target would be 2^255 or more, which has no compact form.
     const FEWEST_HASHES: u64 = 4;
     let expected = hashrate.saturating_mul(u64::from(spacing_seconds)).max(FEWEST_HASHES);

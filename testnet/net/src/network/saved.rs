@@ -66,7 +66,7 @@ pub struct Conditions {
 
 impl Conditions {
     /// The conditions under which the next `up` would start the network.
-    pub fn of_stopped(settings: &Settings) -> Conditions {
+    pub(crate) fn of_stopped(settings: &Settings) -> Conditions {
         let date = date(settings.clock_ahead_seconds);
         Conditions { date, cut: Vec::new(), slow: Vec::new(), hashrates: Vec::new(), speed: 1.0 }
     }
@@ -303,7 +303,7 @@ fn is_node(name: &str) -> bool {
 }
 
 /// Fails if the directory contains anything but the lock and our temporary files.
-pub fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
+pub(crate) fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
     match layout.find_file_except(&|name| leftovers::is_leftover(layout, name))? {
         Some(found) => Err(Error::NotEmpty { dir: layout.dir().to_owned(), found }),
         None => Ok(()),

@@ -376,7 +376,7 @@ impl<'a> Wallet<'a> {
 pub const ENDINGS: [&str; 8] = ["", ".toml", NAMES, ".cache", ".lock", ".headers", ".light", RECEIPTS];
 
 /// The finished purposes of a busy wallet. Unlike the caches, they cannot be found again.
-pub const RECEIPTS: &str = ".receipts";
+pub(crate) const RECEIPTS: &str = ".receipts";
 
 /// The address book.
 const NAMES: &str = ".names";
@@ -385,7 +385,7 @@ const NAMES: &str = ".names";
 pub(super) const CACHES: [&str; 3] = [".cache", ".headers", ".light"];
 
 /// What a saved network keeps beside each wallet file.
-pub const SAVED: [&str; 2] = [RECEIPTS, NAMES];
+pub(crate) const SAVED: [&str; 2] = [RECEIPTS, NAMES];
 
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {
@@ -459,7 +459,7 @@ pub fn owners(layout: &Layout) -> Result<Vec<String>, Error> {
 }
 
 /// The owners of wallets that nobody else has configured. A saved network has none of these settings.
-pub fn unconfigured(layout: &Layout) -> Result<Vec<String>, Error> {
+pub(crate) fn unconfigured(layout: &Layout) -> Result<Vec<String>, Error> {
     Ok(owners(layout)?.into_iter().filter(|owner| !has_foreign_settings(layout, owner)).collect())
 }
 

@@ -118,12 +118,12 @@ impl Cable {
     }
 
     /// Leads new connections to this node.
-    pub fn lead_to(&self, node: SocketAddr) {
+    pub(crate) fn lead_to(&self, node: SocketAddr) {
         lock(&self.ends).to = Some(node);
     }
 
     /// Sets how long each byte takes, in both directions.
-    pub fn set_delay(&self, delay: Duration) {
+    pub(crate) fn set_delay(&self, delay: Duration) {
         lock(&self.ends).delay = delay;
     }
 

@@ -64,7 +64,7 @@ impl Homes {
         Ok(Homes { routers, public, identities: Mutex::default(), _parts: (internet, homes, doors) })
     }
 
-    pub fn learn_identities(&self, layout: &Layout, nodes: &[NodeState]) -> Result<(), ClientError> {
+    pub(crate) fn learn_identities(&self, layout: &Layout, nodes: &[NodeState]) -> Result<(), ClientError> {
         for (index, node) in nodes.iter().enumerate() {
             let info = patient_client(layout, node).map(|client| client.network_info()).transpose()?;
             lock(&self.identities).extend(info.and_then(|info| Some((index, info.node_id?))));

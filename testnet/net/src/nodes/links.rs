@@ -23,7 +23,7 @@ use crate::files::Layout;
 use crate::network::{Addresses, NodeState};
 
 /// Makes all links but those that are cut.
-pub fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result<(), ClientError> {
+pub(crate) fn make_all(layout: &Layout, nodes: &[NodeState], wiring: &Wiring) -> Result<(), ClientError> {
     wiring.homes.iter().try_for_each(|homes| homes.learn_identities(layout, nodes))?;
     thread::scope(|scope| {
         let dialling: Vec<_> = wiring
@@ -76,7 +76,12 @@ pub fn set_cut(
 }
 
 /// Moves a link from the direct connection to its cable.
-pub fn move_to_cable(layout: &Layout, nodes: &[NodeState], cable: &Cable, link: Link) -> Result<(), ClientError> {
+pub(crate) fn move_to_cable(
+    layout: &Layout,
+    nodes: &[NodeState],
+    cable: &Cable,
+    link: Link,
+) -> Result<(), ClientError> {
     match ends(layout, nodes, &Wiring::default(), link) {
         Some((dialler, direct)) => {
             remove(&dialler, direct)?;
@@ -235,12 +240,12 @@ pub fn missing(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String
 }
 
 /// Whether no node can get a better chain from those that it can reach.
-pub fn have_equal_work(health: &[Option<Health>], cut: &BTreeSet<Link>) -> bool {
+pub(crate) fn have_equal_work(health: &[Option<Health>], cut: &BTreeSet<Link>) -> bool {
     count_agreeing(health, cut, |node| node.work) == health.len()
 }
 
 /// What is missing until all nodes answer and have their links.
-pub fn missing_peers(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String> {
+pub(crate) fn missing_peers(health: &[Option<Health>], cut: &BTreeSet<Link>) -> Option<String> {
     let count = health.len();
     let answering: Vec<&Health> = health.iter().flatten().collect();
     if answering.len() < count {

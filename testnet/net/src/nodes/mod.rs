@@ -434,7 +434,7 @@ impl Supervisor {
     }
 
     /// Restarts a node with a program of the user, or with the usual one. Returns the process that ends.
-    pub fn switch_program(&mut self, index: usize, own: Option<OwnProgram>) -> Option<u32> {
+    pub(crate) fn switch_program(&mut self, index: usize, own: Option<OwnProgram>) -> Option<u32> {
         // A program that has not finished starting or stopping may hang.
         if matches!(self.nodes[index].phase, Phase::Starting { .. } | Phase::Ready { leaving: Some(_), .. }) {
             self.kill(index);
@@ -451,7 +451,7 @@ impl Supervisor {
         self.nodes[index].own_program.as_ref()
     }
 
-    pub fn take_program_failure(&mut self, index: usize) -> Option<String> {
+    pub(crate) fn take_program_failure(&mut self, index: usize) -> Option<String> {
         self.nodes[index].program_failure.take()
     }
 
@@ -473,7 +473,7 @@ impl Supervisor {
     }
 
     /// Says that the plans have put the nodes into these homes.
-    pub fn set_homes(&mut self, homes: Option<Homes>) {
+    pub(crate) fn set_homes(&mut self, homes: Option<Homes>) {
         self.wiring.homes = homes.map(Arc::new);
     }
 
@@ -600,7 +600,7 @@ impl Supervisor {
     }
 
     /// Sets how long messages take over a link. If it has a cable only from now on, its nodes must move to that.
-    pub fn set_delay(&mut self, link: Link, delay: Duration) -> Result<(), Error> {
+    pub(crate) fn set_delay(&mut self, link: Link, delay: Duration) -> Result<(), Error> {
         if self.wiring.homes.is_some() {
             return Err(Error::bad("links between routers cannot be slowed: start the network without --routers"));
         }
@@ -616,7 +616,7 @@ impl Supervisor {
     }
 
     /// Stops all nodes, does some work with their files, and lets those that ran start again. Returns them by index.
-    pub fn while_stopped<T>(&mut self, work: impl FnOnce() -> T) -> (T, Vec<usize>) {
+    pub(crate) fn while_stopped<T>(&mut self, work: impl FnOnce() -> T) -> (T, Vec<usize>) {
         let ran: Vec<usize> = (0..self.nodes.len()).filter(|node| self.runs(*node)).collect();
         self.stop(|| false);
         let done = work();
@@ -672,7 +672,7 @@ impl Drop for Supervisor {
 }
 
 /// Removes the files that say that a node runs. A killed node leaves them behind.
-pub fn remove_traces(layout: &Layout, node: &str) {
+pub(crate) fn remove_traces(layout: &Layout, node: &str) {
     for path in [layout.node_file(node), layout.cookie(node)] {
         // If this fails, the next start overwrites the file.
         let _ = files::remove_if_there(&path);
@@ -768,7 +768,7 @@ pub fn save_date(layout: &Layout, ahead_seconds: u32) -> Result<(), Error> {
 }
 
 /// Changes the settings for the next `up`.
-pub fn change_settings(layout: &Layout, change: impl FnOnce(&mut Settings)) -> Result<(), Error> {
+pub(crate) fn change_settings(layout: &Layout, change: impl FnOnce(&mut Settings)) -> Result<(), Error> {
     /// Without it, one of two controls could save the settings as they were before the other one's change.
     static SAVING: Mutex<()> = Mutex::new(());
     let _saving = lock(&SAVING);

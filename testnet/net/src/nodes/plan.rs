@@ -50,7 +50,7 @@ pub struct Ports {
 impl Ports {
     /// The ports of node `number`, which is 0 for the first. Those of explorers come after all others, so that the
     /// number of nodes does not change them.
-    pub fn counted_from(base: u16, number: u8) -> Ports {
+    pub(crate) fn counted_from(base: u16, number: u8) -> Ports {
         let peers = base + 2 * u16::from(number);
         Ports { peers, rpc: peers + 1, explorer: base + 2 * u16::from(MAX_NODES) + u16::from(number) }
     }

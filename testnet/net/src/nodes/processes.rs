@@ -31,7 +31,7 @@ pub fn our_processes(layout: &Layout) -> Vec<OurProcess> {
     ours
 }
 
-pub fn process_of(layout: &Layout, node: &str) -> Option<u32> {
+pub(crate) fn process_of(layout: &Layout, node: &str) -> Option<u32> {
     our_processes(layout).into_iter().find(|process| process.node == node).map(|process| process.pid)
 }
 

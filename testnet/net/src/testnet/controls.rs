@@ -331,7 +331,7 @@ impl Testnet {
     }
 
     /// Both as they are at one moment.
-    pub fn wiring_and_nodes(&self) -> (Wiring, Vec<NodeState>) {
+    pub(crate) fn wiring_and_nodes(&self) -> (Wiring, Vec<NodeState>) {
         let supervisor = self.supervisor();
         (supervisor.wiring().clone(), supervisor.state().nodes)
     }

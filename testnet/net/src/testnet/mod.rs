@@ -277,7 +277,7 @@ impl Testnet {
     }
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
-    pub fn save_condition(&self, state: &NetworkState) {
+    pub(crate) fn save_condition(&self, state: &NetworkState) {
         // The reader fills in the usual height, which would change the file with each block. It compares `heights` with
         // its node's, to see whether the lines are out of date.
         let last_height = |node| Some((topology::node_name(node), state.holds_up_to(node)?));
@@ -404,7 +404,7 @@ impl Testnet {
     }
 
     /// Makes controls that still work return soon. Only [`Testnet::stop`] may follow.
-    pub fn cancel_controls(&self) {
+    pub(crate) fn cancel_controls(&self) {
         self.is_stopping.store(true, Ordering::SeqCst);
     }
 

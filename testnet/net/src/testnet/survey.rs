@@ -246,7 +246,7 @@ impl Survey {
     }
 
     /// Whether every node has accepted or refused each better chain that can reach it.
-    pub fn has_all_verdicts(&self) -> bool {
+    pub(crate) fn has_all_verdicts(&self) -> bool {
         match &self.state.agreement {
             Agreement::NoAnswer => true,
             // Otherwise the nodes are still connecting.

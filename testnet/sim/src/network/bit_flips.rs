@@ -23,7 +23,7 @@ impl Damage {
         Damage { one_in: None, flipped: 0, found: 0, accused: 0, random: Random::new(!seed) }
     }
 
-    pub fn strike(&mut self, packet: &mut Packet) {
+    pub(crate) fn strike(&mut self, packet: &mut Packet) {
         let (Some(one_in), Packet::Bytes(bytes)) = (self.one_in, packet) else {
             return;
         };

@@ -65,7 +65,7 @@ impl Region {
         Region::ALL[draw_by_share(&SHARES, random)]
     }
 
-    pub const fn latency_ms(self, other: Region) -> u64 {
+    pub(crate) const fn latency_ms(self, other: Region) -> u64 {
         LATENCY_MS[self as usize][other as usize]
     }
 

@@ -103,7 +103,7 @@ impl Settings {
         self.shares.iter().try_for_each(|share| within("range.shares", u64::from(*share), 0, MAX_SHARE.into()))
     }
 
-    pub fn all_shares(&self) -> Vec<u32> {
+    pub(crate) fn all_shares(&self) -> Vec<u32> {
         if self.shares.is_empty() { vec![USUAL_SHARE; self.nodes] } else { self.shares.clone() }
     }
 }

@@ -156,7 +156,7 @@ impl State {
 
 impl Disk {
     /// An empty store of another host.
-    pub fn in_archive(archive: &Arc<Mutex<Archive>>) -> Disk {
+    pub(crate) fn in_archive(archive: &Arc<Mutex<Archive>>) -> Disk {
         Disk { archive: archive.clone(), state: Arc::default() }
     }
 
@@ -190,7 +190,7 @@ impl Disk {
 
     /// Writes what a crash in the middle of [`Disk::apply`] leaves: bodies and undo data are written first, and nothing
     /// refers to them yet.
-    pub fn apply_torn(&self, changes: ChangeSet) -> Result<(), StoreError> {
+    pub(crate) fn apply_torn(&self, changes: ChangeSet) -> Result<(), StoreError> {
         self.write_bodies(&mut lock(&self.state), changes.blocks, changes.undo)
     }
 

@@ -70,7 +70,7 @@ impl Host {
         &self.disk
     }
 
-    pub fn is_honest(&self) -> bool {
+    pub(crate) fn is_honest(&self) -> bool {
         self.malice.is_none()
     }
 

@@ -94,7 +94,7 @@ impl Mischief {
 
 /// A rule that a block breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flaw {
+pub(crate) enum Flaw {
     /// HDR-01: no work.
     Work,
     /// HDR-05: not after the median time past.

@@ -51,7 +51,7 @@ pub enum What {
 }
 
 /// Messages that are kept for each node. Blocks and payments in them are shared with the nodes, so they take little.
-pub const KEPT_MESSAGES: usize = 40;
+pub(crate) const KEPT_MESSAGES: usize = 40;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {

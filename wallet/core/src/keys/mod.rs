@@ -43,7 +43,7 @@ pub struct CoinType(u32);
 
 impl CoinType {
     /// Real money. The number is the network's port; it is not registered with SLIP 44, but no registered coin has it.
-    pub const MAINNET: CoinType = CoinType(9740);
+    pub(crate) const MAINNET: CoinType = CoinType(9740);
     /// SLIP 44 has one number for all test networks.
     pub const TESTNETS: CoinType = CoinType(1);
 

@@ -171,7 +171,7 @@ impl Review<'_> {
     }
 
     /// The waiting orders that are blocked once a node has this transaction.
-    pub fn dropped_by(&self, txid: Txid) -> Vec<&Order> {
+    pub(crate) fn dropped_by(&self, txid: Txid) -> Vec<&Order> {
         let view = self.view_with(txid);
         let later = self.book.review(&view);
 

@@ -63,7 +63,7 @@ impl Terms {
     }
 
     /// Whether each recipient has an output with their amount. The amount of `max_to` may differ, because it pays the fee.
-    pub fn are_met_by(&self, transaction: &Transaction, max_to: Option<LockHash>) -> bool {
+    pub(crate) fn are_met_by(&self, transaction: &Transaction, max_to: Option<LockHash>) -> bool {
         let mut outputs = transaction.outputs.clone();
         let mut recipients = self.recipients.clone();
         // Exact amounts choose their outputs first.
@@ -77,7 +77,7 @@ impl Terms {
     }
 
     /// Whether each recipient gets at least their amount, except `max_to`. Any amount counts as `max`.
-    pub fn are_covered_by(&self, transaction: &Transaction, max_to: Option<LockHash>) -> bool {
+    pub(crate) fn are_covered_by(&self, transaction: &Transaction, max_to: Option<LockHash>) -> bool {
         let mut owed: BTreeMap<LockHash, u64> = BTreeMap::new();
         for Recipient { to, amount } in &self.recipients {
             let least = match amount {
@@ -105,7 +105,7 @@ impl Terms {
         self.recipients.iter().any(|recipient| recipient.to == *lock)
     }
 
-    pub fn shares_recipient(&self, other: &Terms) -> bool {
+    pub(crate) fn shares_recipient(&self, other: &Terms) -> bool {
         other.recipients.iter().any(|recipient| self.pays(&recipient.to))
     }
 }

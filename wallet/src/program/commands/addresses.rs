@@ -155,7 +155,7 @@ pub(crate) fn receive(context: &Context, options: &Receive) -> Result<Printed> {
         }
     };
 
-    let request = PaymentRequest::new(address.clone(), amount);
+    let request = PaymentRequest { address: address.clone(), amount };
     let uri = request.to_string();
     // A file or another program has no use for a picture.
     let is_shown = !options.no_qr && !context.json && is_capable(&io::stdout());

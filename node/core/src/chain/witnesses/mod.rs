@@ -51,7 +51,7 @@ impl Witnesses {
         self.assumed_valid = Some(hash);
     }
 
-    pub fn is_assumed_valid(&self, index: &BlockIndex, id: EntryId) -> bool {
+    fn is_assumed_valid(&self, index: &BlockIndex, id: EntryId) -> bool {
         let vouched = self.assumed_valid.and_then(|hash| index.find(&hash));
         vouched.is_some_and(|vouched| index.leads_to(id, vouched))
     }

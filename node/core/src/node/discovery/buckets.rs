@@ -97,7 +97,7 @@ impl Secret {
     }
 
     /// For simulations and tests, where a seed is all the randomness there is.
-    pub fn from_seed(seed: u64) -> Secret {
+    pub(crate) fn from_seed(seed: u64) -> Secret {
         Secret(sha256(&seed.to_le_bytes()))
     }
 

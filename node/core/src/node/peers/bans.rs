@@ -162,11 +162,11 @@ impl BanList {
     }
 
     /// Whether callers from this address are the first to lose their slots.
-    pub fn is_avoided_caller(&self, now: Timestamp, ip: IpAddr) -> bool {
+    pub(crate) fn is_avoided_caller(&self, now: Timestamp, ip: IpAddr) -> bool {
         self.is_avoided(now, BanTarget { ip, port: None })
     }
 
-    pub fn may_call(&self, now: Timestamp, address: SocketAddr) -> bool {
+    pub(crate) fn may_call(&self, now: Timestamp, address: SocketAddr) -> bool {
         let (ip, port) = (address.ip(), Some(address.port()));
         !self.is_banned(now, ip, port) && !self.is_avoided(now, BanTarget { ip, port })
     }

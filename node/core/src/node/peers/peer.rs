@@ -46,7 +46,7 @@ impl Role {
         if matches!(self, Role::Inbound) { Direction::Inbound } else { Direction::Outbound }
     }
 
-    pub const fn is_automatic(self) -> bool {
+    pub(crate) const fn is_automatic(self) -> bool {
         matches!(self, Role::Full | Role::BlockOnly | Role::Feeler)
     }
 }
