@@ -1,3 +1,5 @@
+//! The chain that exists before somebody plays.
+
 use tally_node_core::chain::Chain;
 use tally_node_core::testing;
 use tally_primitives::units::Timestamp;

@@ -1,3 +1,5 @@
+//! The payments of simulated people.
+
 use tally_node_core::testing;
 use tally_primitives::transaction::Output;
 use tally_sim::play::people::{INPUT_BYTES, PAYMENT_BYTES};

@@ -1,3 +1,5 @@
+//! A lab's report as a table and as JSON.
+
 use tally_labs::commands::measure::{number, to_json, transposed};
 use tally_labs::lab::{Drawing, LabReport, Row};
 

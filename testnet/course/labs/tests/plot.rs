@@ -1,3 +1,5 @@
+//! The drawings of the labs.
+
 use tally_labs::commands::plot::{Scale, draw, is_drawing};
 use tally_labs::lab::{Axis, Plot, Point, Series};
 

@@ -1,3 +1,5 @@
+//! How `lab timings` writes and draws its times.
+
 use tally_labs::commands::timings::{place_of, short, slowed};
 
 #[test]

@@ -1,3 +1,5 @@
+//! A worksheet's answers are what students see in the playground.
+
 use std::sync::LazyLock;
 
 use clap::Parser;

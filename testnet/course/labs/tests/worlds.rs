@@ -1,3 +1,5 @@
+//! Simulated networks beside real ones.
+
 use tally_sim::play::settings::{DRAWN_NODES, links};
 
 /// The page draws the links of both worlds by one rule. The simulator may not import it, so it has its own copy.
