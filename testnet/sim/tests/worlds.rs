@@ -10,6 +10,9 @@ use tally_testing::rounds;
 /// Worlds in a full run of the tests.
 const WORLDS: u32 = 200;
 
+/// Few worlds have a forger, so a smaller sample would contain no forged block.
+const FEWEST_WORLDS: u32 = 25;
+
 fn describe(report: &Report) -> String {
     format!(
         "world {seed} failed: {violations:#?}\nrepeat it with: {command}",
@@ -21,7 +24,7 @@ fn describe(report: &Report) -> String {
 
 #[test]
 fn worlds_converge() {
-    let worlds = u64::from(rounds(WORLDS));
+    let worlds = u64::from(rounds(WORLDS).max(FEWEST_WORLDS));
     let mut failures = Vec::new();
     let (mut blocks, mut stale, mut payments, mut forged) = (0, 0, 0, 0);
     let reports: Vec<Report> = (0..worlds).into_par_iter().map(|seed| Scenario::random(seed).run()).collect();
