@@ -116,8 +116,9 @@ fn a_payment_and_luck() {
     room.sees("its facts", || {
         room.browser.texts("#block-facts dd").last().is_some_and(|text| text == "Alice → Bob 2.50")
     });
-    let zeros = room.browser.texts("#block-facts mark").remove(0);
-    assert!(!zeros.is_empty() && hash.starts_with(&zeros), "{zeros}");
+    // The hash of the block before it comes first, and may have more zeros.
+    let zeros = String::from_iter(hash.chars().take_while(|digit| *digit == '0'));
+    assert_eq!(room.browser.texts("#block-facts mark").last(), Some(&zeros));
     room.click("#close-block");
     // So does one on a payment, and on a node.
     room.click("#transfers button");
