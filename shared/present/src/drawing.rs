@@ -13,7 +13,7 @@ pub fn coin(state: CoinState, is_reward: bool) -> char {
     }
 }
 
-/// A bar that fills this share of so many columns, to an eighth of a column.
+/// A bar that fills this share of the columns, to an eighth of a column.
 pub fn bar(share: f64, columns: u8) -> String {
     let filled =
         (1..=8 * u16::from(columns)).filter(|eighth| f64::from(*eighth) - 0.5 < share * 8.0 * f64::from(columns));

@@ -43,7 +43,8 @@ impl Chain {
         let mut filters = Vec::new();
         let mut commitment = None;
         for id in self.index.ancestry(parent) {
-            let (hash, height) = (self.index.get(id).hash, self.index.get(id).height);
+            let hash = self.index.get(id).hash;
+            let height = self.index.get(id).height;
             let known = lock(&self.commitments).get(&hash).copied();
             let is_far = known.is_none() && filters.len() >= BLOCKS_READ;
             let known = if is_far { Some(self.commitment_by_stored_filters(since, id)?) } else { known };
@@ -85,7 +86,8 @@ impl Chain {
     /// The commitment of the height above a block, from the filters that the store has of all blocks since the rule began.
     /// `None` if it lacks one.
     fn commitment_by_stored_filters(&self, since: Height, id: EntryId) -> Result<Option<FilterCommitment>, ChainError> {
-        let (mut next, last) = (since.get().saturating_sub(1), self.index.get(id).height.get());
+        let last = self.index.get(id).height.get();
+        let mut next = since.get().saturating_sub(1);
         let mut commitment = None;
         while next <= last {
             let records = self.store.filter_records(Height::new(next), RECORDS_READ)?;

@@ -34,7 +34,8 @@ fn letters_that_look_alike_are_explained() {
         ("Lesson", "Les\u{ad}son", "U+00AD"),
     ];
     for (plain, changed, part) in cases {
-        let (ours, theirs) = (network(plain), network(changed));
+        let ours = network(plain);
+        let theirs = network(changed);
         assert!(explain_spelling(&theirs, ours.genesis_hash()).is_some(), "{changed}");
         assert_eq!((warnings(&ours, []).len(), warnings(&theirs, []).len()), (0, 1), "{changed}");
         // Nobody can guess where a program has put a dash or an invisible letter.

@@ -60,7 +60,8 @@ impl CoinStats {
     }
 
     fn after_each<'a>(mut self, changes: impl IntoIterator<Item = (&'a OutPoint, &'a CoinChange)>) -> Self {
-        let (mut gone, mut new) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut new = Vec::new();
         for (outpoint, change) in changes {
             gone.extend(change.before.as_ref().map(|coin| (outpoint, coin)));
             new.extend(change.now.as_ref().map(|coin| (outpoint, coin)));
