@@ -3,6 +3,7 @@
 //! Any web page can make a browser send requests to this machine, and could read the answers if its own name points
 //! here (DNS rebinding). So the server refuses a request whose `Host` is not an address, localhost, or a name that the
 //! owner allowed, and one that was sent by a page of another site (`Origin`, `Sec-Fetch-Site`).
+//! Scripts and stylesheets are the same in every copy of the program, so their `Origin` does not matter.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -96,7 +97,7 @@ pub fn protect<S: Clone + Send + Sync + 'static>(router: Router<S>, hosts: Allow
     router.layer(middleware::from_fn(move |mut request: Request, next: Next| {
         let hosts = Arc::clone(&hosts);
         async move {
-            let judged = judge(request.method(), request.headers(), request.extensions(), &hosts);
+            let judged = judge(request.method(), request.uri(), request.headers(), request.extensions(), &hosts);
             let mut response = match judged {
                 Ok(()) => {
                     let seen = || SiteUrl::of(request.headers(), request.extensions());
@@ -119,6 +120,7 @@ pub fn protect<S: Clone + Send + Sync + 'static>(router: Router<S>, hosts: Allow
 /// Decides whether a request is answered, or why not.
 fn judge(
     method: &Method,
+    uri: &Uri,
     headers: &HeaderMap,
     extensions: &Extensions,
     hosts: &AllowedHosts,
@@ -127,7 +129,10 @@ fn judge(
     if !text(header::HOST).is_some_and(|host| hosts.allow(host)) {
         return Err(FOREIGN_HOST);
     }
+    // A browser names the origin when it loads a module, even from the page's own server. Behind a proxy that writes its
+    // own `Host`, the server does not know that origin. The page itself, and what its script reads, come without one.
     if headers.contains_key(header::ORIGIN)
+        && !loads_asset(method, uri, headers)
         && !text(header::ORIGIN).is_some_and(|origin| hosts.is_own_page(origin, headers, extensions))
     {
         return Err(FOREIGN_PAGE);
@@ -143,6 +148,12 @@ fn judge(
         Some(_) => false,
     };
     if allowed { Ok(()) } else { Err(FOREIGN_PAGE) }
+}
+
+/// Whether a request only reads a script or a stylesheet. A WebSocket also begins with `GET`, and any page may open one.
+fn loads_asset(method: &Method, uri: &Uri, headers: &HeaderMap) -> bool {
+    let only_reads = matches!(*method, Method::GET | Method::HEAD) && !headers.contains_key(header::UPGRADE);
+    only_reads && [".js", ".css"].iter().any(|ending| uri.path().ends_with(ending))
 }
 
 const FOREIGN_HOST: &str = "the request came by a foreign Host: use the address, or allow the name";

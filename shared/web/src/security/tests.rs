@@ -1,6 +1,6 @@
 use axum::Router;
 use axum::body::{Body, to_bytes};
-use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, header};
+use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
 use axum::response::{Html, Redirect};
 use axum::routing::get;
 use hyper::service::Service;
@@ -13,7 +13,12 @@ fn headers(lines: &[(&'static str, &'static str)]) -> HeaderMap {
 }
 
 fn answered(method: Method, lines: &[(&'static str, &'static str)]) -> bool {
-    judge(&method, &headers(lines), &Extensions::new(), &AllowedHosts::new(&["Classroom.example".to_owned()])).is_ok()
+    answered_at("/", method, lines)
+}
+
+fn answered_at(path: &'static str, method: Method, lines: &[(&'static str, &'static str)]) -> bool {
+    let hosts = AllowedHosts::new(&["Classroom.example".to_owned()]);
+    judge(&method, &Uri::from_static(path), &headers(lines), &Extensions::new(), &hosts).is_ok()
 }
 
 #[test]
@@ -106,11 +111,36 @@ fn a_proxy_opens_no_way_for_other_pages() {
     }
 }
 
+/// What a proxy sends that writes its own `Host`, for a page whose address the server does not know.
+const BEHIND_PROXY: [(&str, &str); 2] = [("host", "127.0.0.1:8080"), ("origin", "https://node.example")];
+
+#[test]
+fn scripts_and_styles_load_from_any_origin() {
+    // Without TLS, browsers send no `Sec-Fetch-Site`.
+    let with_tls = [&BEHIND_PROXY[..], &[("sec-fetch-site", "same-origin")]].concat();
+
+    for path in ["/live.js", "/door.js", "/room/explorer/node-1/live.js", "/style.css?v=1"] {
+        assert!(answered_at(path, Method::GET, &BEHIND_PROXY), "{path}");
+        assert!(answered_at(path, Method::GET, &with_tls), "{path}");
+    }
+}
+
+#[test]
+fn a_scripts_name_opens_nothing_else() {
+    assert!(!answered_at("/live.js", Method::POST, &BEHIND_PROXY));
+    assert!(!answered_at("/api/state?as=live.js", Method::GET, &BEHIND_PROXY));
+    assert!(!answered_at("/live.js", Method::GET, &[("host", "evil.example")]));
+
+    for line in [("upgrade", "websocket"), ("sec-fetch-site", "cross-site")] {
+        assert!(!answered_at("/live.js", Method::GET, &[&BEHIND_PROXY[..], &[line]].concat()), "{line:?}");
+    }
+}
+
 #[test]
 fn the_owners_address_is_ours() {
     let hosts = AllowedHosts::default().with_public(Some("https://node.example/tally/".parse().unwrap()));
     let asks = |lines: &[(&'static str, &'static str)]| {
-        judge(&Method::POST, &headers(lines), &Extensions::new(), &hosts).is_ok()
+        judge(&Method::POST, &Uri::default(), &headers(lines), &Extensions::new(), &hosts).is_ok()
     };
     let host = ("host", "127.0.0.1:8080");
     assert!(asks(&[host, ("origin", "https://node.example")]) && asks(&[("host", "node.example")]));

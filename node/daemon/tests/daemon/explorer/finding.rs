@@ -245,9 +245,14 @@ fn requests_with_a_foreign_host_are_refused() {
         for line in ["Host: 127.0.0.1:1", "Host: [::1]", "Host: explorer.example:80"] {
             assert_eq!(request(&node, "GET", path, &[line]).status, 200, "{path} {line}");
         }
-        for lines in [&["Host: evil.example"][..], &["Host: localhost", "Origin: http://evil.example"], &[]] {
+        for lines in [&["Host: evil.example"][..], &[]] {
             let answer = request(&node, "GET", path, lines);
             assert!(matches!(answer.status, 400 | 403), "{path} {lines:?}: {}", answer.status);
         }
+    }
+
+    for (path, status) in [("/", 403), ("/metrics", 403), ("/health", 403), ("/style.css", 200), ("/live.js", 200)] {
+        let answer = request(&node, "GET", path, &["Host: localhost", "Origin: https://unknown.example"]);
+        assert_eq!(answer.status, status, "{path}");
     }
 }
