@@ -64,6 +64,11 @@ pub(super) trait Page: Serialize {
         None
     }
 
+    /// The block that the page is about. Its updates stay with that block, and its search also looks there.
+    fn block(&self) -> Option<BlockHash> {
+        None
+    }
+
     fn content(&self) -> Markup;
 }
 
@@ -129,9 +134,14 @@ pub(super) struct Reply<'a> {
     pub format: Format,
     /// Set for the pages that update themselves.
     pub version: Option<&'a str>,
+    pub search: SearchForm<'a>,
 }
 
-impl Reply<'_> {
+impl<'a> Reply<'a> {
+    pub(super) fn new(network: &'a str, format: Format) -> Self {
+        Reply { network, format, version: None, search: SearchForm::default() }
+    }
+
     pub(super) fn with<P: Page>(self, page: Result<P>) -> Response {
         let page = match page {
             Ok(page) => page,
@@ -140,7 +150,10 @@ impl Reply<'_> {
         let response = match (self.format, page.elsewhere()) {
             (Format::Json, _) => json_answer(StatusCode::OK, &page),
             (Format::Html, Some(path)) => Redirect::to(path).into_response(),
-            (Format::Html, None) => self.html_page(StatusCode::OK, &page.title(), P::HERE, &page.content()),
+            (Format::Html, None) => {
+                let reply = Reply { search: SearchForm { text: "", block: page.block() }, ..self };
+                reply.html_page(StatusCode::OK, &page.title(), P::HERE, &page.content())
+            }
         };
         vary(response)
     }
@@ -154,7 +167,7 @@ impl Reply<'_> {
             Format::Json => json_answer(status, &json!({ "status": status.as_u16(), "error": reason })),
             Format::Html => {
                 let title = status.canonical_reason().unwrap_or("Error");
-                reply.html_page(status, title, "", &html! { p { (reason) } })
+                reply.html_page(status, title, "", &html! { p.reason { (reason) } })
             }
         };
         if damage {
@@ -175,7 +188,7 @@ impl Reply<'_> {
             (content)
         };
 
-        let page = frame.around(&script, &search_form(), &content);
+        let page = frame.around(&script, &self.search.markup(), &content);
         let policy = [(header::CONTENT_SECURITY_POLICY, live::content_security_policy())];
         (status, policy, Html(page.into_string())).into_response()
     }
@@ -196,12 +209,24 @@ fn json_answer(status: StatusCode, answer: &impl Serialize) -> Response {
     }
 }
 
-fn search_form() -> Markup {
-    html! {
-        form.search role="search" action="/search" {
-            label for="q" { "Find a block, transaction or address" }
-            input #q name="q" value="" placeholder="height, id, address or name" autocomplete="off" spellcheck="false" maxlength="8000" required;
-            button { "Find" }
+/// What the search form at the top of a page has in it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct SearchForm<'a> {
+    /// The text of a search that has failed, so that the reader can correct it.
+    pub text: &'a str,
+    /// The block whose page has the form.
+    pub block: Option<BlockHash>,
+}
+
+impl SearchForm<'_> {
+    fn markup(self) -> Markup {
+        html! {
+            form.search role="search" action="/search" {
+                label for="q" { "Find a block, transaction or address" }
+                input #q name="q" value=(self.text) placeholder="height, id, address or name" autocomplete="off" spellcheck="false" maxlength="8000" required;
+                @if let Some(block) = self.block { input type="hidden" name="block" value=(block); }
+                button { "Find" }
+            }
         }
     }
 }

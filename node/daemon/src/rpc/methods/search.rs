@@ -1,8 +1,11 @@
 //! The one search, for the method `search` and the explorer.
 
+mod contents;
+
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use tally_node_core::chain::Chain;
 use tally_node_store::read::scan::IdScan;
 use tally_present::fate::Found;
 use tally_primitives::address::Address;
@@ -18,6 +21,7 @@ use super::json_of;
 use super::lookup::find;
 use super::spenders::{Lost, find_lost, not_found_within, read_some, removed, stale_blocks};
 use crate::rpc::{Context, Result, store_error};
+use contents::Wanted;
 
 /// Fewer digits are probably a word or a number.
 const MIN_DIGITS: usize = 4;
@@ -48,9 +52,8 @@ struct ShortId {
 
 impl ShortId {
     fn parse(text: &str) -> Option<ShortId> {
-        let parts = ["…", "...", "..", "."].iter().find_map(|dots| text.split_once(dots));
-        let (beginning, end) = parts.unwrap_or((text, ""));
-        if !(MIN_DIGITS..ALL_DIGITS).contains(&(beginning.len() + end.len())) {
+        let (beginning, end) = split_at_dots(text).unwrap_or((text, ""));
+        if !(MIN_DIGITS..=ALL_DIGITS).contains(&(beginning.len() + end.len())) {
             return None;
         }
 
@@ -78,6 +81,12 @@ impl ShortId {
         let is_common = |digit: &&u8| **digit == 0 && matches!(found, Found::Block(_));
         self.beginning.iter().skip_while(is_common).count() + self.end.len() >= DISTINCT_DIGITS
     }
+}
+
+/// The two ends of a shortened text, without the full stop of the sentence that it was copied from.
+fn split_at_dots(text: &str) -> Option<(&str, &str)> {
+    let (beginning, end) = ["…", "...", "..", "."].iter().find_map(|dots| text.split_once(dots))?;
+    Some((beginning, end.trim_end_matches('.')))
 }
 
 #[derive(Debug, Default, PartialEq)]
@@ -112,11 +121,12 @@ pub(super) async fn search(context: &Context, arguments: &Arguments) -> Result<V
         Value::Number(height) => height.to_string(),
         _ => arguments.required("text")?,
     };
-    json_of(&find_all(context, text.trim()).await?)
+    json_of(&find_all(context, text.trim(), None).await?)
 }
 
-/// Everything that fits a text. Finding nothing is an error that says what to give.
-pub(crate) async fn find_all(context: &Context, text: &str) -> Result<Vec<Found>> {
+/// Everything that fits a text. Finding nothing is an error that says what to give. `shown` is the block on
+/// whose page the user searches.
+pub(crate) async fn find_all(context: &Context, text: &str, shown: Option<BlockHash>) -> Result<Vec<Found>> {
     let advice = format!(
         "Give a height, an id or its first {MIN_DIGITS} digits, a coin (TXID:INDEX) or an address of this network ({}1…).",
         context.params.address_prefix
@@ -133,7 +143,7 @@ pub(crate) async fn find_all(context: &Context, text: &str) -> Result<Vec<Found>
     let height = text.parse().ok().map(Height::new).filter(|_| text.len() < ALL_DIGITS);
     let at_height = context.ask(move |chain| chain.block_at(height?)).await?.map(Found::Block);
     let coin = text.split_once(':').and_then(|(id, index)| Some((id, index.parse().ok()?)));
-    let Matches { mut found, limit } = match coin {
+    let Matches { mut found, mut limit } = match coin {
         Some((id, index)) => find_coins(context, id, index).await?,
         None if at_height.is_some() && !text.starts_with('0') => Matches::default(),
         None => find_ids(context, text).await?,
@@ -141,6 +151,14 @@ pub(crate) async fn find_all(context: &Context, text: &str) -> Result<Vec<Found>
     found.extend(at_height.filter(|_| found.is_empty()));
     if !found.is_empty() {
         return Ok(found);
+    }
+
+    if let Some(wanted) = Wanted::parse(text, &context.params.address_prefix) {
+        let in_contents = contents::find(context, wanted, shown).await?;
+        if !in_contents.found.is_empty() {
+            return Ok(in_contents.found);
+        }
+        limit = limit.into_iter().chain(in_contents.limit).reduce(|first, second| format!("{first} {second}"));
     }
 
     let short = quoted(text);
@@ -170,11 +188,11 @@ async fn find_coins(context: &Context, id: &str, index: u32) -> Result<Matches> 
 }
 
 async fn find_ids(context: &Context, text: &str) -> Result<Matches> {
-    if let Some(short) = ShortId::parse(text) {
+    let Ok(hash) = text.parse::<BlockHash>() else {
+        let Some(short) = ShortId::parse(text) else { return Ok(Matches::default()) };
         return find_shortened(context, short).await;
-    }
+    };
 
-    let Ok(hash) = text.parse::<BlockHash>() else { return Ok(Matches::default()) };
     if context.ask(move |chain| chain.header(&hash).is_some()).await? {
         return Ok(Matches::one(Found::Block(hash)));
     }
@@ -192,12 +210,7 @@ async fn find_ids(context: &Context, text: &str) -> Result<Matches> {
 async fn find_shortened(context: &Context, short: ShortId) -> Result<Matches> {
     let waiting = context.node.call(|core, _| core.node.mempool().entries().map(|entry| entry.txid).collect());
     let mut txids: Vec<Txid> = waiting.await?;
-    let recent = context.ask(|chain| {
-        let tip = chain.tip().height.get();
-        let heights = (tip.saturating_sub(LAST_BLOCKS)..=tip).rev().map(Height::new);
-        heights.filter_map(|height| chain.block_at(height)).collect::<Vec<_>>()
-    });
-    let hashes = recent.await?;
+    let hashes = context.ask(recent_blocks).await?;
 
     let removed = removed(context).await?;
     let mut bodies = read_some(context, hashes.iter().copied().take(LAST_BODIES).collect()).await?;
@@ -231,6 +244,13 @@ async fn find_shortened(context: &Context, short: ShortId) -> Result<Matches> {
         Ok(if is_complete { Matches { found, limit: stale_limit } } else { Matches::in_part_of_index(found, &short) })
     });
     found.await?
+}
+
+/// The tip first.
+fn recent_blocks(chain: &Chain) -> Vec<BlockHash> {
+    let tip = chain.tip().height.get();
+    let heights = (tip.saturating_sub(LAST_BLOCKS)..=tip).rev().map(Height::new);
+    heights.filter_map(|height| chain.block_at(height)).collect()
 }
 
 fn list(txids: &BTreeSet<Txid>, hashes: &BTreeSet<BlockHash>) -> Vec<Found> {

@@ -36,7 +36,7 @@ use tally_present::owners::Owners;
 use tally_process::files;
 use tokio::sync::Semaphore;
 
-use super::parts::{Failure, Format, FoundDamage, Page, Reply, Result};
+use super::parts::{Failure, Format, FoundDamage, Page, Reply, Result, SearchForm};
 use crate::machine::task::blocking;
 use crate::rpc::Context;
 use forks::KnownForks;
@@ -112,7 +112,7 @@ pub(super) struct Asked {
     pub(super) before: Option<String>,
     /// Where the search for a spender continues.
     pub(super) after: Option<String>,
-    /// The block of a transaction that is not in the active chain.
+    /// The block of a transaction that is not in the active chain, or the block on whose page a search began.
     pub(super) block: Option<String>,
     /// The output of a transaction that the reader follows.
     pub(super) coin: Option<usize>,
@@ -131,7 +131,7 @@ async fn explore(
         Some(path) => (path, Format::Json),
         None => (path, Format::wanted(&headers)),
     };
-    let reply = Reply { network: &app.context.params.name, format, version: None };
+    let reply = Reply::new(&app.context.params.name, format);
     let Ok(Query(asked)) = asked else {
         return reply.refuse(Failure::bad("The parameters after the ? are invalid."));
     };
@@ -148,7 +148,10 @@ async fn explore(
         ["mempool"] => live(&app, &asked, reply, async |_| mempool::read(&app).await).await,
         ["peers"] => reply.with(peers::read(&app).await),
         ["forks"] => live(&app, &asked, reply, async |version| forks::read(&app, version).await).await,
-        ["search"] => reply.with(search::read(&app, &asked.q).await),
+        ["search"] => {
+            let search = SearchForm { text: &asked.q, block: asked.block.as_ref().and_then(|hash| hash.parse().ok()) };
+            Reply { search, ..reply }.with(search::read(&app, search).await)
+        }
         _ => reply.refuse(Failure::unknown(format!("There is no page {path}."))),
     };
     if let Some(FoundDamage(what)) = response.extensions().get() {
@@ -173,5 +176,5 @@ async fn live<P: Page>(
 
 async fn refuse_method(State(app): State<Arc<App>>, headers: HeaderMap) -> Response {
     let failure = Failure::new(StatusCode::METHOD_NOT_ALLOWED, "The explorer only accepts GET requests.");
-    Reply { network: &app.context.params.name, format: Format::wanted(&headers), version: None }.refuse(failure)
+    Reply::new(&app.context.params.name, Format::wanted(&headers)).refuse(failure)
 }

@@ -10,7 +10,7 @@ use tally_rpc::query::{Kind, Query};
 
 use super::App;
 use crate::rpc::methods::search::find_all;
-use crate::web::parts::{self, Failure, Page, Result};
+use crate::web::parts::{self, Failure, Page, Result, SearchForm};
 
 /// The page that was found. HTML redirects to it, JSON has its path.
 #[derive(Serialize)]
@@ -31,10 +31,10 @@ enum ItemKind {
     Address,
 }
 
-pub(super) async fn read(app: &App, asked: &str) -> Result<SearchPage> {
+pub(super) async fn read(app: &App, form: SearchForm<'_>) -> Result<SearchPage> {
     let names = app.names().await?;
     let addresses_of = |name: &str| name.parse().map(|name| names.addresses_of(&name)).unwrap_or_default();
-    let query = Query::read(asked, |name| !addresses_of(name).is_empty()).map_err(|error| {
+    let query = Query::read(form.text, |name| !addresses_of(name).is_empty()).map_err(|error| {
         Failure::bad(format!("Cannot search: {error}. Give a height, an id or its start, an address or a name."))
     })?;
 
@@ -50,7 +50,7 @@ pub(super) async fn read(app: &App, asked: &str) -> Result<SearchPage> {
         Query::Raw(hex) => (id_of(&hex)?, Kind::Any),
         Query::Search { text, kind } => (text, kind),
     };
-    page_of(app, &text, kind, &find_all(&app.context, &text).await?).await
+    page_of(app, &text, kind, &find_all(&app.context, &text, form.block).await?).await
 }
 
 fn id_of(hex: &str) -> Result<String> {

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use tally_node_core::testing::params;
 use tally_node_core::testing::{self, BlockBuilder, allocations, key, lock_of};
+use tally_present::human::ShortId;
 use tally_primitives::block::Block;
 use tally_primitives::units::Height;
 use tally_testing::node::{Place, somebody, wait_for};
 
-use super::{FEE, data, find, get, html, pay, pay_with_fee, request, send, start};
+use super::{FEE, address, data, find, get, html, pay, pay_with_fee, request, send, start};
 
 #[test]
 fn a_memo_cannot_be_a_script() {
@@ -83,6 +84,38 @@ fn short_ids_lead_where_whole_ones_do() {
             let found = get(&node, &format!("/search?q={asked}"));
             assert_eq!(found.header("location"), Some(format!("/{path}/{id}").as_str()), "{asked}: {}", found.body);
         }
+    }
+}
+
+#[test]
+fn a_shortened_address_is_found() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    let [confirmed, waiting, unused] = [5, 6, 7].map(|number| address(lock_of(&key(number))));
+    send(&node, &pay(0, confirmed.lock, b""));
+    node.generate(1);
+    send(&node, &pay(1, waiting.lock, b""));
+
+    for address in [confirmed, waiting, somebody()] {
+        let short = ShortId::ADDRESS.of(&address);
+        for text in [short.replace('…', "...").to_uppercase(), short] {
+            assert_eq!(node.call("search", &[json!(text)]), json!([{ "kind": "address", "id": address }]), "{text}");
+        }
+    }
+
+    let (_, message) = node.refusal("search", &[json!(ShortId::ADDRESS.of(unused))]);
+    assert!(message.starts_with("Nothing found"), "{message}");
+}
+
+#[test]
+fn a_failed_search_keeps_its_text() {
+    let place = Place::new(&params());
+    let node = start(&place);
+
+    for (asked, status, kept) in [("%22%3Cb%3E%22", 404, "&quot;&lt;b&gt;&quot;"), ("5+6", 400, "5 6")] {
+        let answer = get(&node, &format!("/search?q={asked}"));
+        assert_eq!(answer.status, status, "{asked}");
+        assert!(answer.body.contains(&format!("name=\"q\" value=\"{kept}\"")), "{}", answer.body);
     }
 }
 

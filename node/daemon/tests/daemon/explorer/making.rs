@@ -52,6 +52,33 @@ fn the_tree_has_every_hash() {
 }
 
 #[test]
+fn the_search_finds_every_hash_of_the_tree() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    let active = block_with(&node, 3);
+    let stale = block_with(&node, 5);
+    node.generate(1);
+
+    for block in [&active, &stale] {
+        let rows = rows_of(block);
+        let leaves = rows[0].iter().zip(&block.transactions).map(|(leaf, each)| (leaf, format!("/tx/{}", each.txid())));
+        let top = rows[rows.len() - 2..].iter().flatten();
+
+        for (hash, path) in leaves.chain(top.map(|hash| (hash, format!("/block/{}", block.hash())))) {
+            let whole = hash.to_string();
+            for text in [format!("{}%E2%80%A6", &whole[..8]), whole] {
+                assert_eq!(data(&node, &format!("/search?q={text}"))["path"], path, "{text}");
+            }
+        }
+    }
+
+    // Both blocks begin with the same two transactions.
+    let shared = rows_of(&active)[1][0];
+    let found = data(&node, &format!("/search?q={shared}&block={}", stale.hash()));
+    assert_eq!(found["path"], format!("/block/{}", stale.hash()));
+}
+
+#[test]
 fn a_large_tree_shows_its_top() {
     let place = Place::new(&params());
     let node = start(&place);

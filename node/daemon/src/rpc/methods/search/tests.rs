@@ -6,13 +6,22 @@ use super::{Matches, ShortId};
 #[test]
 fn short_ids_are_read_as_they_are_shown() {
     let id = format!("00000baad3{}00f2d148", "7".repeat(46));
-    for text in ["00000baad3…00f2d148", "00000BAAD3", "00000b...d148", "…f2d148", "00000ba..148", "0baa..48"] {
+    for text in [
+        "00000baad3…00f2d148",
+        "00000BAAD3",
+        "00000b...d148",
+        "…f2d148",
+        "00000b…f2d148.",
+        &id,
+        "00000ba..148",
+        "0baa..48",
+    ] {
         let short = ShortId::parse(text).expect("a short id");
         assert_eq!(short.fits(id.parse::<Txid>().unwrap().as_bytes()), !text.starts_with("0baa"), "{text}");
     }
     assert_eq!(ShortId::parse("ab…f2d148").map(|short| short.stored_prefix()), Some(vec![0x48, 0xd1, 0xf2]));
     assert_eq!(ShortId::parse("ab…2d148").map(|short| short.stored_prefix()), Some(vec![0x48, 0xd1]));
-    for text in ["", "abc", "nothing", "dtally1q…", "a…b…cdef", &id] {
+    for text in ["", "abc", "nothing", "dtally1q…", "a…b…cdef", &format!("{id}0")] {
         assert_eq!(ShortId::parse(text), None, "{text}");
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn attempts(header: &Header, target: &Target) -> [Attempt; 3] {
 pub(super) fn fields(header: &Header, height: Height) -> Markup {
     let previous = html! {
         @if let Some(below) = height.checked_sub_blocks(1) {
-            "previous: " a href={ "/block/" (header.prev_block) } { "block " (below) } ", " (ShortId::START.of(header.prev_block))
+            "previous: " a href={ "/block/" (header.prev_block) } { "block " (below) } ", " (ShortId::WIDE.of(header.prev_block))
         } @else {
             "previous: none"
         }
