@@ -248,6 +248,7 @@ class TransactionFate(TypedDict):
 
     txid: str
     transaction: dict[str, object]
+    status: dict[str, object]
     place: dict[str, object]
     spent: list[dict[str, object]] | None
     roles: list[str]

@@ -1,4 +1,4 @@
-//! What a search finds, and what has become of a transaction. The explorer and `tally show` both draw these facts.
+//! What a search finds, and a transaction with its coins. The explorer and `tally show` both draw these facts.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +11,7 @@ use tally_primitives::units::Height;
 use crate::conflict::Outcome;
 use crate::flow::{self, Parties, Pile, Role};
 use crate::owners::Owners;
+use crate::status::{BranchStatus, TransactionStatus};
 
 /// One entry of `search`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,15 +45,17 @@ pub struct TransactionFate {
     pub txid: Txid,
     /// Its fields.
     pub transaction: Transaction,
-    /// Where it is.
-    pub place: Status,
+    /// What has become of it.
+    pub status: TransactionStatus,
+    /// Where the node has found it.
+    pub place: Place,
     /// The coins of its inputs, if all are known.
     pub spent: Option<Vec<Coin>>,
     /// What each output is for.
     pub roles: Vec<Role>,
     /// By index, for the outputs that a picture draws and those that were asked for.
     pub fates: BTreeMap<usize, SpendStatus>,
-    /// The transaction that spends one of its coins instead.
+    /// The transaction that spends one of its coins instead, if that is decided.
     pub lost_to: Option<Rival>,
     /// A transaction that has recently lost against this one.
     pub won_against: Option<Rival>,
@@ -71,6 +74,14 @@ pub struct Rival {
     pub outcome: Outcome,
 }
 
+impl Rival {
+    /// The winner against a transaction with this status. In a tie there is none.
+    pub fn winner_in(status: &TransactionStatus) -> Option<Rival> {
+        let TransactionStatus::Conflict { winner, outcome, decided: true, .. } = status else { return None };
+        Some(Rival { txid: winner.txid, transaction: winner.transaction.clone(), outcome: *outcome })
+    }
+}
+
 impl TransactionFate {
     /// The indexes of the outputs that a picture draws, always with `followed`, and the pile of the others.
     pub fn drawn_outputs(&self, followed: Option<usize>) -> (Vec<usize>, Option<Pile>) {
@@ -83,8 +94,10 @@ impl TransactionFate {
         (drawn.into_iter().map(|position| coins[position]).collect(), pile)
     }
 
-    /// Replaces the node's guesses about change, if the owners of the outputs show it.
-    pub fn learn_change(&mut self, owners: &Owners) {
+    /// Names the rival, and replaces the node's guesses about change if the owners of the outputs show it.
+    pub fn learn_owners(&mut self, owners: &Owners) {
+        self.status.learn_names(owners);
+
         // The winner of a conflict keeps the guesses that follow from its rival.
         for (role, known) in self.roles.iter_mut().zip(owners.known_roles(&self.transaction).unwrap_or_default()) {
             if known == Role::Change || self.won_against.is_none() {
@@ -104,14 +117,8 @@ impl TransactionFate {
 
         let parties = owners.parties(&self.transaction);
         let amount = parties.amount.short();
-        if self.place.is_lost() {
-            return match self.lost_to.as_ref().map(|winner| winner.outcome) {
-                Some(Outcome::Replaced) => format!("{} has a newer version", payment("A", &parties)),
-                Some(Outcome::Cancelled) => format!("{} is cancelled", payment("A", &parties)),
-                Some(Outcome::DoubleSpent) => format!("{} is undone", payment("A", &parties)),
-                // Another block or the mempool may have it.
-                None => format!("A payment of {amount} TALLY in a dropped block"),
-            };
+        if !self.status.is_present() {
+            return format!("{} is {}", payment("A", &parties), self.status.state());
         }
 
         if let Some(loser) = &self.won_against {
@@ -142,10 +149,11 @@ fn payment(article: &str, parties: &Parties<'_>) -> String {
     }
 }
 
-/// Where a transaction is.
+/// Where the node has found a transaction. A dropped block may have a copy of one that is confirmed, so only
+/// [`TransactionStatus`] says what has become of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "status", rename_all = "snake_case")]
-pub enum Status {
+pub enum Place {
     /// In the mempool.
     Waiting {
         /// The height of the next block.
@@ -164,7 +172,7 @@ pub enum Status {
         /// 1 in the tip.
         confirmations: u32,
     },
-    /// Replaced or double-spent: another transaction spends the same coins.
+    /// Among the transactions that have recently left the mempool.
     Replaced {
         /// The winner.
         by: Txid,
@@ -179,13 +187,15 @@ pub enum Status {
         height: Height,
         /// Its index in the block.
         position: usize,
-        /// The winner, if it has lost against a double spend.
+        /// Why its block is not active.
+        standing: BranchStatus,
+        /// The winner, if it has lost a conflict.
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<Txid>,
     },
 }
 
-impl Status {
+impl Place {
     /// The height at which its inputs are checked.
     pub fn height(self) -> Height {
         match self {
@@ -198,20 +208,6 @@ impl Status {
     pub fn block(self) -> Option<BlockHash> {
         match self {
             Self::Confirmed { block, .. } | Self::Stale { block, .. } => Some(block),
-            _ => None,
-        }
-    }
-
-    /// Whether it is neither in the mempool nor in the active chain.
-    pub fn is_lost(self) -> bool {
-        matches!(self, Self::Stale { .. } | Self::Replaced { .. })
-    }
-
-    /// The transaction that spends one of its coins instead.
-    pub fn rival(self) -> Option<Txid> {
-        match self {
-            Self::Replaced { by, .. } => Some(by),
-            Self::Stale { by, .. } => by,
             _ => None,
         }
     }
@@ -237,7 +233,7 @@ pub enum SpendStatus {
     },
     /// It is spent, but the search did not find the spender.
     SpentSomewhere,
-    /// It is lost, or only a commitment.
+    /// The active chain and the mempool lack its transaction, or it is only a commitment.
     NoCoin,
 }
 

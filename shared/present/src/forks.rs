@@ -1,18 +1,15 @@
 //! `getforks`: both sides of the newest forks, and what has become of the payments outside the active chain. The
 //! explorer and `tally show forks` draw these facts, and say them in the same words.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
-use tally_primitives::hash::{BlockHash, LockHash, Txid};
+use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::pow::Work;
-use tally_primitives::transaction::Transaction;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Height;
 
-use crate::conflict::Outcome;
 use crate::human::{counted, large_number};
 use crate::miner_name::MinerName;
 use crate::owners::Owners;
+use crate::status::{BranchStatus, Payment, TransactionStatus};
 
 /// More digits would not help to compare two amounts of work.
 const MAX_DECIMALS: usize = 9;
@@ -33,7 +30,7 @@ pub struct Fork {
     /// Up to the first block with more work than `other`, or else up to the tip.
     pub active: Side,
     pub other: Side,
-    pub standing: Standing,
+    pub standing: BranchStatus,
     /// The first invalid block of `other`.
     pub invalid_from: Option<Height>,
     /// How many blocks of `other` were once in the active chain.
@@ -45,19 +42,6 @@ pub struct Fork {
     pub unlisted: Unlisted,
     /// Blocks of `other` whose payments are missing here: the node has no body, or has reached its limit.
     pub unread_blocks: u32,
-}
-
-/// Why a branch is not active.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Standing {
-    LessWork,
-    EqualWork,
-    /// It has more work, but the node lacks some of its blocks.
-    Downloading,
-    /// The same, but all blocks are stored.
-    NotConnected,
-    Invalid,
 }
 
 /// The blocks of one branch above the root.
@@ -83,17 +67,7 @@ pub struct BlockLabel {
     pub reward_lock: Option<LockHash>,
 }
 
-/// A transaction, with what a list says about it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Payment {
-    pub txid: Txid,
-    /// Without the change, which may be a guess.
-    pub paid: Amount,
-    /// `alice → bob`, if one of them has a name.
-    pub parties: Option<String>,
-    pub transaction: Transaction,
-}
-
+/// A payment in a block outside the active chain.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BranchPayment {
     #[serde(flatten)]
@@ -102,24 +76,8 @@ pub struct BranchPayment {
     pub block: BlockHash,
     pub height: Height,
     /// Of the best chain through that block. Two branches may share the block, and only one of them has lost.
-    pub standing: Standing,
-    pub fate: Fate,
-}
-
-/// What has become of a payment in a block outside the active chain.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "status", rename_all = "snake_case")]
-pub enum Fate {
-    /// The active chain has it too.
-    Confirmed { block: BlockHash, height: Height },
-    /// It is in the mempool.
-    Waiting,
-    /// Another transaction spends one of its coins. That one has no `height` while it is unconfirmed.
-    Conflict { winner: Payment, height: Option<Height>, outcome: Outcome },
-    /// It spends a reward of its branch, or a payment that has lost a conflict.
-    NoCoin,
-    /// The node has found neither the payment nor a conflict.
-    Absent,
+    pub standing: BranchStatus,
+    pub fate: TransactionStatus,
 }
 
 /// The numbers of the payments that a fork does not list.
@@ -138,13 +96,6 @@ pub struct Caption {
     pub state: String,
 }
 
-/// The parts of a sentence about a payment: "… is `state`: `reason`."
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verdict {
-    pub state: &'static str,
-    pub reason: String,
-}
-
 impl Forks {
     pub fn headline(&self) -> String {
         match self.count {
@@ -160,25 +111,10 @@ impl Forks {
                 block.learn_name(owners);
             }
 
-            for BranchPayment { payment, fate, .. } in &mut fork.payments {
-                payment.learn_names(owners);
-                if let Fate::Conflict { winner, .. } = fate {
-                    winner.learn_names(owners);
-                }
+            for listed in &mut fork.payments {
+                listed.learn_names(owners);
             }
         }
-    }
-}
-
-impl Standing {
-    /// Whether the branch is on its way into the active chain.
-    pub fn is_pending(self) -> bool {
-        matches!(self, Standing::Downloading | Standing::NotConnected)
-    }
-
-    /// Whether the branch has lost. After a tie, it can still win with one block.
-    pub fn has_lost(self) -> bool {
-        matches!(self, Standing::LessWork | Standing::Invalid)
     }
 }
 
@@ -188,10 +124,12 @@ impl Fork {
         let other = counted(self.other.length, "block");
 
         let contest = match self.standing {
-            Standing::LessWork => format!("{active} against {}", self.other.length),
-            Standing::EqualWork => format!("a tie, {active} against {}", self.other.length),
-            Standing::Downloading | Standing::NotConnected => format!("a pending branch of {other}"),
-            Standing::Invalid => format!("an invalid branch of {other}"),
+            BranchStatus::Active | BranchStatus::LessWork => {
+                format!("{active} against {}, when the winner took the lead", self.other.length)
+            }
+            BranchStatus::EqualWork => format!("a tie, {active} against {}", self.other.length),
+            BranchStatus::Downloading | BranchStatus::NotConnected => format!("a pending branch of {other}"),
+            BranchStatus::Invalid => format!("an invalid branch of {other}"),
         };
         format!("After block {}: {contest}", self.root.height)
     }
@@ -206,12 +144,13 @@ impl Fork {
 
     pub fn other_caption(&self) -> Caption {
         let state = match self.standing {
-            Standing::LessWork if self.once_active == self.other.length => "dropped".to_owned(),
-            Standing::LessWork if self.once_active == 0 => "never active on this node".to_owned(),
-            Standing::LessWork => format!("dropped; {} had been active", self.once_active),
-            Standing::EqualWork => "not active".to_owned(),
-            Standing::Downloading | Standing::NotConnected => "pending".to_owned(),
-            Standing::Invalid => "invalid".to_owned(),
+            BranchStatus::Active => "active".to_owned(),
+            BranchStatus::LessWork if self.once_active == self.other.length => "dropped".to_owned(),
+            BranchStatus::LessWork if self.once_active == 0 => "never active on this node".to_owned(),
+            BranchStatus::LessWork => format!("dropped; {} had been active", self.once_active),
+            BranchStatus::EqualWork => "not active".to_owned(),
+            BranchStatus::Downloading | BranchStatus::NotConnected => "pending".to_owned(),
+            BranchStatus::Invalid => "invalid".to_owned(),
         };
         Caption { work: self.describe_work(&self.other), state: format!("the other branch: {state}") }
     }
@@ -235,22 +174,24 @@ impl Fork {
         let decider = self.root.height.saturating_add(self.active.length);
 
         match self.standing {
-            Standing::LessWork if self.active.length <= self.other.length => format!(
+            BranchStatus::LessWork if self.active.length <= self.other.length => format!(
                 "With block {decider}, the active chain had more work, though not more blocks. Its blocks were \
                  dated closer together, so the difficulty rule gave them lower targets."
             ),
-            Standing::LessWork => format!("With block {decider}, the active chain had more work."),
-            Standing::EqualWork => {
+            BranchStatus::Active | BranchStatus::LessWork => {
+                format!("With block {decider}, the active chain had more work.")
+            }
+            BranchStatus::EqualWork => {
                 "Both have equal work, so this node stays on the one that it had first. The next block decides."
                     .to_owned()
             }
-            Standing::Downloading => {
+            BranchStatus::Downloading => {
                 "The other branch has more work, but this node lacks some of its blocks.".to_owned()
             }
-            Standing::NotConnected => {
+            BranchStatus::NotConnected => {
                 "The other branch has more work, but this node has not connected its blocks.".to_owned()
             }
-            Standing::Invalid => format!(
+            BranchStatus::Invalid => format!(
                 "Block {} of the other branch breaks a rule, or was marked as invalid manually. No work makes up for \
                  that.",
                 self.invalid_from.unwrap_or_default()
@@ -265,31 +206,19 @@ impl Fork {
 
     /// The sentences after the list of payments.
     pub fn remarks(&self) -> Vec<String> {
-        let Unlisted { confirmed, waiting, absent } = self.unlisted;
         let mut remarks = Vec::new();
 
-        if self.payments.iter().any(|listed| matches!(listed.fate, Fate::Conflict { .. })) {
+        if self.payments.iter().any(|listed| listed.fate.rival().is_some()) {
             remarks.push("Each coin can be spent only once in a chain.".to_owned());
         }
-        if self.payments.iter().any(|listed| !listed.is_elsewhere() && !self.has_checked(listed)) {
+        if self.payments.iter().any(|listed| !listed.fate.is_present() && !self.has_checked(listed)) {
             let first = self.root.height.saturating_add(self.once_active).next();
             remarks.push(format!(
                 "This node has never connected block {first} of the other branch, so payments from there on may be \
                  forged."
             ));
         }
-        if absent > 0 {
-            let payments = counted(absent, "more payment");
-            remarks.push(format!(
-                "The active chain and the mempool lack {payments}, for which this node has not searched a double spend."
-            ));
-        }
-        if waiting > 0 {
-            remarks.push(format!("The mempool has {}.", counted(waiting, "more payment")));
-        }
-        if confirmed > 0 {
-            remarks.push(format!("The active chain has {}.", counted(confirmed, "more payment")));
-        }
+        remarks.extend(self.unlisted.remarks());
 
         if self.unread_blocks > 0 {
             let blocks = counted(self.unread_blocks, "block");
@@ -298,7 +227,7 @@ impl Fork {
             remarks.push("The other branch has no payments.".to_owned());
         }
 
-        if self.standing == Standing::LessWork {
+        if self.standing == BranchStatus::LessWork {
             remarks.push(match self.other.length {
                 1 => "The reward in the other branch does not count.".to_owned(),
                 length => format!("The {length} rewards in the other branch do not count."),
@@ -308,43 +237,29 @@ impl Fork {
     }
 }
 
+impl Unlisted {
+    pub fn remarks(self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if self.absent > 0 {
+            let payments = counted(self.absent, "more payment");
+            remarks.push(format!(
+                "The active chain and the mempool lack {payments}, for which this node has not searched a double spend."
+            ));
+        }
+        if self.waiting > 0 {
+            remarks.push(format!("The mempool has {}.", counted(self.waiting, "more payment")));
+        }
+        if self.confirmed > 0 {
+            remarks.push(format!("The active chain has {}.", counted(self.confirmed, "more payment")));
+        }
+        remarks
+    }
+}
+
 impl BranchPayment {
-    pub fn verdict(&self) -> Verdict {
-        let lost = if self.standing.has_lost() { "lost" } else { "not in the active chain" };
-
-        let (state, reason) = match &self.fate {
-            Fate::Confirmed { height, .. } => ("confirmed", format!("block {height} of the active chain has it too")),
-            Fate::Waiting => ("waiting", "it is in the mempool, for another block".to_owned()),
-            Fate::Conflict { winner, height: None, .. } => {
-                ("in conflict", format!("an unconfirmed transaction spends the same coin ({winner})"))
-            }
-            Fate::Conflict { height: Some(height), outcome: Outcome::Replaced, .. } => {
-                ("replaced", format!("block {height} of the active chain has a version that pays the same recipients"))
-            }
-            Fate::Conflict { winner, height: Some(height), .. } => {
-                (lost, format!("a double spend in block {height} of the active chain took its coin ({winner})"))
-            }
-            Fate::NoCoin => (lost, "it spends a coin that only its own branch has".to_owned()),
-            Fate::Absent => {
-                ("not in the active chain", "the mempool lacks it too, and no double spend was found".to_owned())
-            }
-        };
-        Verdict { state, reason }
-    }
-
-    /// Whether the active chain or the mempool has it too.
-    pub fn is_elsewhere(&self) -> bool {
-        matches!(self.fate, Fate::Confirmed { .. } | Fate::Waiting)
-    }
-
-    /// Whether the recipients have lost their money.
-    pub fn is_lost(&self) -> bool {
-        let is_gone = match &self.fate {
-            Fate::Conflict { height, outcome, .. } => height.is_some() && *outcome != Outcome::Replaced,
-            Fate::NoCoin => true,
-            Fate::Confirmed { .. } | Fate::Waiting | Fate::Absent => false,
-        };
-        is_gone && self.standing.has_lost()
+    pub fn learn_names(&mut self, owners: &Owners) {
+        self.payment.learn_names(owners);
+        self.fate.learn_names(owners);
     }
 }
 
@@ -352,27 +267,6 @@ impl BlockLabel {
     pub fn learn_name(&mut self, owners: &Owners) {
         let owner = self.reward_lock.and_then(|lock| owners.of(&lock)?.to_string().parse().ok());
         self.mined_by = self.mined_by.take().or(owner);
-    }
-}
-
-impl Payment {
-    pub fn of(transaction: &Transaction, owners: &Owners) -> Payment {
-        Payment {
-            txid: transaction.txid(),
-            paid: owners.paid(transaction),
-            parties: owners.describe(transaction),
-            transaction: transaction.clone(),
-        }
-    }
-
-    fn learn_names(&mut self, owners: &Owners) {
-        *self = Payment::of(&self.transaction, owners);
-    }
-}
-
-impl fmt::Display for Payment {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} TALLY", self.parties.as_deref().unwrap_or("a payment of"), self.paid.short())
     }
 }
 

@@ -20,7 +20,8 @@
 //! | [`drawing`] | coins, bars and branches on a terminal |
 //! | [`owners`] | the names of payers and recipients, where they are known |
 //! | [`conflict`] | whether a transaction was replaced, cancelled or double-spent |
-//! | [`fate`] | what a search finds, and what has become of a transaction |
+//! | [`status`] | how a branch compares with the active chain, and what has become of a transaction |
+//! | [`fate`] | what a search finds, and the picture of a transaction with its coins |
 //! | [`forks`] | both sides of a fork, and what has become of its payments |
 
 #![warn(clippy::disallowed_methods, clippy::disallowed_types, reason = "this code is pure: see clippy.toml")]
@@ -38,4 +39,5 @@ pub mod miner_name;
 pub mod names;
 pub mod owners;
 pub mod payment_request;
+pub mod status;
 pub mod twins;

@@ -171,7 +171,7 @@ methods! {
         Read "decoderawtransaction" [required("hexstring")] "The fields of an encoded transaction."
         Read "getlosttransaction" [required("txid")] "A transaction that recently left the chain or was replaced, with `replaced_by`, the winner of the double spend; null if a short search finds none."
         Read "getrawtransaction" [required("txid"), VERBOSITY, optional("blockhash")] "A transaction: 0 (default) hex, 1 fields, 2 with fee and spent coins."
-        Read "gettransactionfate" [required("txid"), optional("n")] "Where a transaction is, who spent its largest outputs and output `n`, and its conflicts: `lost_to` and `won_against`, whose `outcome` is `replaced`, `cancelled` or `double_spent`."
+        Read "gettransactionfate" [required("txid"), optional("n")] "What has become of a transaction (`status`, as in `getforks`), where the node has it, who spent its largest outputs and output `n`, and its decided conflicts: `lost_to` and `won_against`, whose `outcome` is `replaced`, `cancelled` or `double_spent`."
         Wallet "sendrawtransaction" [required("hexstring"), optional("maxfeerate")] "Adds a transaction to the mempool, relays it, and returns its id."
         Wallet "submitpackage" [required("package"), optional("maxfeerate")] "Adds a child and its parents to the mempool, and relays them. `package` lists them in hex, the child last. The child may pay for one parent below the minimum fee rate."
     }

@@ -8,8 +8,9 @@ use clap::{Args, value_parser};
 use serde::{Deserialize, Serialize};
 use tally_local::testnet::LocalTestnet;
 use tally_present::conflict::Outcome;
-use tally_present::fate::{Rival, TransactionFate};
+use tally_present::fate::TransactionFate;
 use tally_present::miner_name::MinerName;
+use tally_present::status::TransactionStatus;
 use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::units::Height;
@@ -105,16 +106,18 @@ impl fmt::Display for Confirmed {
 
 /// The progress of any transaction, without a wallet.
 pub(super) fn follow(node: &Client, fate: &TransactionFate) -> Result<Progress, WaitError> {
-    match fate.lost_to {
-        None => locate(node, fate.txid).map_err(unknown),
-        // The next look finds out whether the replacement was replaced too.
-        Some(Rival { txid, outcome: Outcome::Replaced, .. }) => {
-            Ok(locate(node, txid).unwrap_or(Progress::Unconfirmed(txid)))
-        }
-        Some(Rival { txid, outcome: Outcome::Cancelled, .. }) => {
-            Err(WaitError::Lost(format!("transaction {txid} has cancelled it")))
-        }
-        Some(Rival { txid, .. }) => Err(WaitError::Lost(format!("it has lost against the double spend {txid}"))),
+    match &fate.status {
+        TransactionStatus::Confirmed { .. } => locate(node, fate.txid).map_err(unknown),
+        status if !status.is_gone() => Ok(Progress::Unconfirmed(fate.txid)),
+        TransactionStatus::Conflict { winner, outcome, .. } => match outcome {
+            // The next look finds out whether the replacement was replaced too.
+            Outcome::Replaced => Ok(locate(node, winner.txid).unwrap_or(Progress::Unconfirmed(winner.txid))),
+            Outcome::Cancelled => Err(WaitError::Lost(format!("transaction {} has cancelled it", winner.txid))),
+            Outcome::DoubleSpent => {
+                Err(WaitError::Lost(format!("it has lost against the double spend {}", winner.txid)))
+            }
+        },
+        status => Err(WaitError::Lost(format!("it is {status}"))),
     }
 }
 

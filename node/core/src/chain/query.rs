@@ -1,9 +1,11 @@
 //! Questions about blocks, branches and filters; and a test whether the store has kept what a reorganisation needs.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tally_consensus::header::MEDIAN_TIME_SPAN;
+use tally_present::status::BranchStatus;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::filter::BlockFilter;
 use tally_primitives::hash::BlockHash;
@@ -103,18 +105,49 @@ impl Chain {
         connected.next().unwrap_or(fork)
     }
 
+    /// How the branch that ends with this block compares with the active chain.
+    pub fn status_of_end(&self, id: EntryId) -> BranchStatus {
+        let end = self.index.get(id);
+        match end.work.cmp(&self.tip().work) {
+            _ if id == self.tip_id() => BranchStatus::Active,
+            _ if end.is_invalid() => BranchStatus::Invalid,
+            Ordering::Less => BranchStatus::LessWork,
+            Ordering::Equal => BranchStatus::EqualWork,
+            Ordering::Greater if end.linked => BranchStatus::NotConnected,
+            Ordering::Greater => BranchStatus::Downloading,
+        }
+    }
+
+    /// The status of the best valid branch through this block. `None` for an unknown block.
+    pub fn branch_status(&self, hash: &BlockHash) -> Option<BranchStatus> {
+        let index = &self.index;
+        let id = index.find(hash)?;
+        let block = index.get(id);
+        if self.is_active(hash) {
+            return Some(BranchStatus::Active);
+        }
+        if block.is_invalid() {
+            return Some(BranchStatus::Invalid);
+        }
+
+        // An old chain has many stale branches, and none of them can change the result.
+        let leaves = index.leaves().iter().filter(|leaf| index.get(**leaf).work >= self.tip().work);
+        let leaves = leaves.filter(|leaf| index.ancestor(**leaf, block.height) == Some(id));
+        let ends = leaves.filter_map(|leaf| index.ancestry(*leaf).find(|end| !index.get(*end).is_invalid()));
+        let best = ends.max_by_key(|end| (index.get(*end).work, index.get(*end).linked));
+
+        Some(self.status_of_end(best.unwrap_or(id)))
+    }
+
+    /// Bitcoin Core's word for a branch. It says how far the node has checked the blocks, and nothing about work.
     fn tip_status(&self, id: EntryId) -> ChainTipStatus {
-        let entry = self.index.get(id);
-        if id == self.tip_id() {
-            ChainTipStatus::Active
-        } else if entry.is_invalid() {
-            ChainTipStatus::Invalid
-        } else if entry.status == BlockStatus::Connected {
-            ChainTipStatus::ValidFork
-        } else if entry.linked {
-            ChainTipStatus::ValidHeaders
-        } else {
-            ChainTipStatus::HeadersOnly
+        let end = self.index.get(id);
+        match self.status_of_end(id) {
+            BranchStatus::Active => ChainTipStatus::Active,
+            BranchStatus::Invalid => ChainTipStatus::Invalid,
+            _ if end.status == BlockStatus::Connected => ChainTipStatus::ValidFork,
+            _ if end.linked => ChainTipStatus::ValidHeaders,
+            _ => ChainTipStatus::HeadersOnly,
         }
     }
 

@@ -1,5 +1,6 @@
 //! Scenarios, tables and properties of the chain state.
 
+mod branches;
 mod damage;
 mod deployments;
 mod difficulty;

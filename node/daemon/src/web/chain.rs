@@ -3,7 +3,8 @@
 //! Horizontal positions are percentages. So a drawing can shrink to a narrow screen while its text keeps its size.
 
 use maud::{Markup, html};
-use tally_present::forks::{BlockLabel, Standing};
+use tally_present::forks::BlockLabel;
+use tally_present::status::BranchStatus;
 use tally_primitives::units::Height;
 
 use super::colours::Palette;
@@ -39,8 +40,8 @@ pub(super) enum Cell<'a> {
 pub(super) struct Row<'a> {
     pub first_column: u32,
     pub cells: Vec<Cell<'a>>,
-    /// `None` for the active chain. Another branch hangs from the column before its first.
-    pub standing: Option<Standing>,
+    /// A branch outside the active chain hangs from the column before its first.
+    pub status: BranchStatus,
 }
 
 impl Cell<'_> {
@@ -58,8 +59,12 @@ impl Row<'_> {
         self.first_column + self.cells.iter().map(|cell| cell.columns()).sum::<u32>()
     }
 
+    fn is_active(&self) -> bool {
+        self.status == BranchStatus::Active
+    }
+
     fn top(&self) -> u32 {
-        MARGIN + if self.standing.is_some() { ROW } else { 0 }
+        MARGIN + if self.is_active() { 0 } else { ROW }
     }
 }
 
@@ -85,8 +90,8 @@ pub(super) fn draw(rows: &[Row<'_>], palette: &Palette<'_>, label: &str) -> Mark
     html! {
         svg.chain width={ (drawing.columns * COLUMN_EM) "em" } height=(height) role="group" aria-label=(label) {
             // The active chain comes last, because its boxes cover the start of the other lines.
-            @for row in rows.iter().filter(|row| row.standing.is_some()) { (drawing.row(row)) }
-            @for row in rows.iter().filter(|row| row.standing.is_none()) { (drawing.row(row)) }
+            @for row in rows.iter().filter(|row| !row.is_active()) { (drawing.row(row)) }
+            @for row in rows.iter().filter(|row| row.is_active()) { (drawing.row(row)) }
         }
     }
 }
@@ -106,13 +111,13 @@ impl Drawing<'_> {
     }
 
     fn row(&self, row: &Row<'_>) -> Markup {
-        let class = match row.standing {
-            None => "active",
-            Some(standing) if standing.has_lost() => "dropped",
-            Some(_) => "undecided",
+        let class = match row.status {
+            BranchStatus::Active => "active",
+            status if status.has_lost() => "dropped",
+            _ => "undecided",
         };
         let first = f64::from(row.first_column);
-        let start = self.percent(if row.standing.is_some() { first - 0.5 } else { first + 0.5 });
+        let start = self.percent(if row.is_active() { first + 0.5 } else { first - 0.5 });
         let end = self.percent(f64::from(row.end()) - 0.5);
         let middle = row.top() + BOX / 2;
 
@@ -123,7 +128,7 @@ impl Drawing<'_> {
         html! {
             g class=(class) {
                 line x1=(start) y1=(middle) x2=(end) y2=(middle) {}
-                @if row.standing.is_some() { line x1=(start) y1=(BOX / 2) x2=(start) y2=(middle) {} }
+                @if !row.is_active() { line x1=(start) y1=(BOX / 2) x2=(start) y2=(middle) {} }
                 @for (cell, column) in row.cells.iter().zip(columns) { (self.cell(*cell, column, row.top())) }
             }
         }

@@ -22,6 +22,7 @@ mod home;
 mod limits;
 mod making;
 mod queue;
+mod reorgs;
 
 const FEE: u64 = 5000;
 

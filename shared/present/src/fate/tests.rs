@@ -8,8 +8,9 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
-use super::{Status, TransactionFate};
+use super::{Place, TransactionFate};
 use crate::flow::Pile;
+use crate::status::TransactionStatus;
 
 /// A coinbase with a commitment, and then coins of 1, 2, … notches.
 fn reward_in_coins(count: u64) -> TransactionFate {
@@ -20,7 +21,8 @@ fn reward_in_coins(count: u64) -> TransactionFate {
     TransactionFate {
         txid: transaction.txid(),
         transaction,
-        place: Status::Waiting { next: Height::new(1) },
+        status: TransactionStatus::Waiting,
+        place: Place::Waiting { next: Height::new(1) },
         spent: None,
         roles: Vec::new(),
         fates: BTreeMap::new(),

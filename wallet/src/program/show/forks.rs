@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use tally_present::drawing;
-use tally_present::forks::{Caption, Fork, Forks, Standing, Verdict};
+use tally_present::forks::{Caption, Fork, Forks};
 use tally_process::signs;
 
 use super::blocks::with_arrows;
@@ -35,10 +35,7 @@ pub fn forks(source: &Source) -> Result<Shown> {
 fn draw_branches(fork: &Fork) -> [String; 4] {
     let longest = fork.active.length.max(fork.other.length) as usize;
     let room = longest.min(MAX_BLOCKS);
-    let other_sign = match fork.standing {
-        Standing::LessWork | Standing::Invalid => "✗",
-        Standing::EqualWork | Standing::Downloading | Standing::NotConnected => "□",
-    };
+    let other_sign = if fork.standing.has_lost() { "✗" } else { "□" };
     let active = drawing::branch("■", fork.active.length as usize, longest, room);
     let other = drawing::branch(other_sign, fork.other.length as usize, longest, room);
 
@@ -60,9 +57,8 @@ fn list_payments(fork: &Fork) -> Vec<String> {
 
     let mut lines = Vec::new();
     for listed in &fork.payments {
-        let Verdict { state, reason } = listed.verdict();
         let id = findable(&listed.payment.txid, tip);
-        lines.push(with_arrows(&format!("  {id}  {} is {state}: {reason}.", listed.payment)));
+        lines.push(with_arrows(&format!("  {id}  {} is {}.", listed.payment, listed.fate)));
     }
 
     let remarks = fork.remarks();

@@ -5,16 +5,18 @@ use tally_present::clocks::BlockTime;
 use tally_present::conflict::Outcome;
 use tally_present::date;
 use tally_present::drawing;
-use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::fate::{Place, Rival, SpendStatus, TransactionFate};
 use tally_present::flow::{CoinState, Role, is_commitment};
 use tally_present::human::counted;
 use tally_present::owners::Owners;
+use tally_present::status::TransactionStatus;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{Coin, Input, OutPoint};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::signs;
 
+use super::blocks::with_arrows;
 use super::source::Source;
 use super::{Result, ShowError, Shown, short, way};
 use crate::ledger::{readable, saturating_sum};
@@ -23,17 +25,17 @@ use crate::program::outbid::find_outbid;
 
 pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
     let mut fate = source.node.transaction_fate(txid, None)?;
-    fate.learn_change(&source.owners);
+    fate.learn_owners(&source.owners);
     let picture = Picture { fate: &fate, owners: &source.owners };
     let headline = fate.headline(&source.owners);
-    let outbid = match fate.place {
-        Status::Waiting { .. } => find_outbid(&source.node, *txid).unwrap_or_default(),
+    let outbid = match fate.status {
+        TransactionStatus::Waiting => find_outbid(&source.node, *txid).unwrap_or_default(),
         _ => None,
     };
 
-    let mut lines = vec![headline.clone(), standing(source, fate.place)];
+    let mut lines = vec![headline.clone()];
+    lines.extend(describe_status(source, &fate));
     lines.extend(outbid.map(|outbid| outbid.to_string()));
-    lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
     lines.extend(fate.won_against.as_ref().map(|loser| sentence(loser, Outcome::about_winner)));
     let memo = readable(&fate.transaction.memo).filter(|memo| !memo.is_empty() && !fate.transaction.is_coinbase());
     lines.extend(memo.map(|memo| format!("Memo: {memo}")));
@@ -58,7 +60,8 @@ pub fn whole(source: &Source, txid: &Txid) -> Result<Shown> {
 }
 
 pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
-    let fate = source.node.transaction_fate(&coin.txid, Some(coin.index))?;
+    let mut fate = source.node.transaction_fate(&coin.txid, Some(coin.index))?;
+    fate.learn_owners(&source.owners);
     let picture = Picture { fate: &fate, owners: &source.owners };
     let index = coin.index as usize;
     let output =
@@ -69,33 +72,43 @@ pub fn coin(source: &Source, coin: OutPoint) -> Result<Shown> {
     let name = source.owners.of(&output.lock);
     let owner = name.map(|name| format!(" of {name}")).unwrap_or_default();
     let address = picture.address(output.lock);
-    let lines = vec![
+    let mut lines = vec![
         format!("{} {} TALLY{owner}, {status}", signs::shown(&sign), output.value.short()),
         format!("  made by  {}  {}", short(&coin.txid), fate.headline(&source.owners)),
-        format!("           {}", standing(source, fate.place)),
-        format!("  address  {address}"),
-        format!("\nCoin {coin}"),
     ];
+    lines.extend(describe_status(source, &fate).iter().map(|line| format!("           {line}")));
+    lines.push(format!("  address  {address}"));
+    lines.push(format!("\nCoin {coin}"));
 
     let mut json = json!(fate.fates.get(&index).unwrap_or(&SpendStatus::NoCoin));
     json["coin"] = json!(coin.to_string());
     json["value"] = json!(output.value);
     json["address"] = json!(address);
     json["name"] = json!(name);
+    json["status"] = json!(fate.status);
     json["place"] = json!(fate.place);
     Ok(Shown { lines, json })
 }
 
-fn standing(source: &Source, place: Status) -> String {
-    match place {
-        Status::Waiting { .. } => "Unconfirmed: in the mempool".to_owned(),
-        Status::Confirmed { height, time, confirmations, .. } => {
+fn describe_status(source: &Source, fate: &TransactionFate) -> Vec<String> {
+    let mut lines = Vec::new();
+    match fate.place {
+        Place::Waiting { .. } => lines.push("Unconfirmed: in the mempool".to_owned()),
+        Place::Confirmed { height, time, confirmations, .. } => {
             let date = date::utc(source.clocks().date_of_block(height, BlockTime(time)).0);
-            format!("{}: in block {height} ({date} UTC)", counted(confirmations as usize, "confirmation"))
+            lines.push(format!("{}: in block {height} ({date} UTC)", counted(confirmations as usize, "confirmation")));
         }
-        Status::Replaced { .. } => "In no block, and no longer in the mempool".to_owned(),
-        Status::Stale { height, .. } => format!("Its block {height} is not in the active chain"),
+        Place::Replaced { .. } => {
+            lines.push("In no block, and no longer in the mempool".to_owned());
+            lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
+        }
+        Place::Stale { height, standing, .. } => {
+            lines.push(with_arrows(&format!("It is {}", fate.status)));
+            lines.extend(fate.status.rival().map(|rival| format!("The other transaction is {}", short(&rival.txid))));
+            lines.push(format!("Its block {height} is {}", standing.describe_block()));
+        }
     }
+    lines
 }
 
 fn sentence(rival: &Rival, words: fn(Outcome) -> [&'static str; 2]) -> String {
@@ -133,8 +146,8 @@ impl Picture<'_> {
 
     fn input(&self, input: &Input, coin: &Coin) -> Row {
         // The winner of a conflict has spent one of the inputs, but perhaps not all.
-        let is_spent =
-            !self.fate.place.is_lost() || (self.fate.lost_to.is_some() && self.fate.transaction.inputs.len() == 1);
+        let is_spent = self.fate.status.is_present()
+            || (self.fate.status.rival().is_some() && self.fate.transaction.inputs.len() == 1);
         let OutPoint { txid, index } = input.outpoint;
         Row {
             state: is_spent.then_some(CoinState::Spent),
@@ -165,7 +178,6 @@ impl Picture<'_> {
     }
 
     fn status_of(&self, index: usize) -> (CoinState, String) {
-        let is_replaced = self.fate.lost_to.as_ref().is_some_and(|winner| winner.outcome == Outcome::Replaced);
         match self.fate.fates.get(&index) {
             Some(SpendStatus::Spent { spent_by, spent_at }) => {
                 (CoinState::Spent, format!("spent by {} in block {spent_at}", short(spent_by)))
@@ -174,14 +186,8 @@ impl Picture<'_> {
                 (CoinState::Spent, format!("spent by {} in the mempool", short(spent_by)))
             }
             Some(SpendStatus::SpentSomewhere) => (CoinState::Spent, "spent".to_owned()),
-            Some(SpendStatus::Unspent) if self.fate.place.block().is_none() => {
-                (CoinState::Waiting, "unconfirmed".to_owned())
-            }
-            Some(SpendStatus::Unspent) => (CoinState::Unspent, "unspent (a UTXO)".to_owned()),
-            _ if is_replaced => (CoinState::Lost, "replaced".to_owned()),
-            _ if self.fate.place.is_lost() => (CoinState::Lost, "lost".to_owned()),
             _ if is_commitment(&self.fate.transaction, index) => (CoinState::Lost, Row::commitment(Amount::ZERO).text),
-            _ => (CoinState::Lost, "not a coin, according to the node".to_owned()),
+            _ => (self.fate.status.coin_state(), self.fate.status.describe_coin().to_owned()),
         }
     }
 

@@ -1,7 +1,6 @@
 //! Compares the branches outside the active chain with it, for `getforks` and the explorer.
 
-mod payments;
-mod standing;
+pub(crate) mod payments;
 
 use std::cmp::Reverse;
 
@@ -9,15 +8,15 @@ use serde_json::Value;
 use tally_node_core::chain::index::{BlockIndex, Entry, EntryId};
 use tally_node_core::chain::store::BlockStatus;
 use tally_node_core::chain::{Chain, Tip};
-use tally_present::forks::{BlockLabel, Fork, Forks, Side, Standing};
+use tally_present::forks::{BlockLabel, Fork, Forks, Side};
+use tally_present::status::BranchStatus;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 
 use super::json_of;
+use super::status::StatusSearch;
 use super::summaries::{BlockId, summary};
 use crate::rpc::{Context, Result};
-use payments::Budget;
-pub(crate) use standing::{standing, standing_of};
 
 const MAX_FORKS: usize = 10;
 
@@ -32,7 +31,7 @@ struct Comparison {
     root: BlockId,
     active: Branch,
     other: Branch,
-    standing: Standing,
+    standing: BranchStatus,
     invalid_from: Option<Height>,
     once_active: u32,
     blocks_since: u32,
@@ -61,10 +60,10 @@ pub(crate) async fn read(context: &Context) -> Result<Forks> {
     });
     let (count, comparisons) = compared.await?;
 
-    let mut budget = Budget::default();
+    let mut search = StatusSearch::new(context);
     let mut newest = Vec::new();
     for comparison in comparisons {
-        let followed = payments::follow(context, &comparison.to_read, &mut budget).await?;
+        let followed = payments::follow(context, &mut search, &comparison.to_read).await?;
         newest.push(Fork {
             root: label(context, comparison.root).await?,
             active: side(context, &comparison.active).await?,
@@ -118,14 +117,14 @@ fn compare(chain: &Chain, end: EntryId) -> Option<Comparison> {
     let never_active = other.first(|block| block.status != BlockStatus::Connected);
     let stored = (1..=other.length().min(BLOCKS_READ)).filter_map(|number| other.block(number));
     Some(Comparison {
-        root: id_of(root),
+        root: BlockId::of(root),
         active: active.branch(longest),
         other: other.branch(longest),
-        standing: standing(chain, index.get(end)),
+        standing: chain.status_of_end(end),
         invalid_from: other.first(Entry::is_invalid).map(|id| index.get(id).height),
         once_active: never_active.map_or(other.length(), |end| Path { index, root, end }.length() - 1),
         blocks_since: to_tip.length() - active.length(),
-        to_read: stored.filter(|block| block.status >= BlockStatus::Stored).map(id_of).collect(),
+        to_read: stored.filter(|block| block.status >= BlockStatus::Stored).map(BlockId::of).collect(),
     })
 }
 
@@ -174,13 +173,9 @@ impl Path<'_> {
         Branch {
             length,
             work: self.index.get(self.end).work - self.root.work,
-            drawn: numbers.filter_map(|number| self.block(number)).map(id_of).collect(),
+            drawn: numbers.filter_map(|number| self.block(number)).map(BlockId::of).collect(),
         }
     }
-}
-
-fn id_of(block: &Entry) -> BlockId {
-    BlockId { height: block.height, hash: block.hash }
 }
 
 async fn side(context: &Context, branch: &Branch) -> Result<Side> {

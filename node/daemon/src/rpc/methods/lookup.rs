@@ -16,6 +16,12 @@ pub(crate) struct Located {
     pub(crate) block: Option<(BlockHash, usize)>,
 }
 
+impl Located {
+    pub(crate) fn block_hash(&self) -> Option<BlockHash> {
+        self.block.map(|(hash, _)| hash)
+    }
+}
+
 /// Finds a transaction in this block, or without a block in the mempool and the active chain.
 pub(crate) async fn find(context: &Context, txid: Txid, block: Option<BlockHash>) -> Result<Option<Located>> {
     if let Some(hash) = block {

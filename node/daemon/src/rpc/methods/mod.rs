@@ -22,7 +22,8 @@
 //! | `mining` | block templates, and the blocks that miners find |
 //! | `generate` | blocks on demand |
 //! | `check` | checks a transaction or a block rule by rule |
-//! | `fate` | what has become of a transaction and of its outputs |
+//! | `status` | what has become of a transaction |
+//! | `fate` | a transaction with its status, its coins and their spenders |
 //! | `search` | the search of the method `search` and of the explorer |
 //! | `forks` | compares other branches with the active chain |
 
@@ -41,6 +42,7 @@ mod package;
 mod refusals;
 pub(crate) mod search;
 pub(crate) mod spenders;
+pub(crate) mod status;
 pub(crate) mod summaries;
 mod transaction_info;
 pub(crate) mod transactions;

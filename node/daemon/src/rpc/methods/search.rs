@@ -179,7 +179,7 @@ async fn find_coins(context: &Context, id: &str, index: u32) -> Result<Matches> 
     let mut coins = Vec::new();
     for found in found {
         let Found::Transaction(txid) = found else { continue };
-        let (located, _) = locate(context, txid, None).await?;
+        let located = locate(context, txid, None).await?;
         if located.transaction.outputs.len() > index as usize {
             coins.push(Found::Coin(OutPoint { txid, index }));
         }

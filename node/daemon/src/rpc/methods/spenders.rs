@@ -1,4 +1,4 @@
-//! Who has spent a coin, and what has become of a transaction that lost against a double spend. The store has no index
+//! Who has spent a coin, and where a transaction is that the mempool and the active chain lack. The store has no index
 //! for either, so both are searches with limits.
 
 use std::cmp::Reverse;
@@ -35,10 +35,10 @@ const CANDIDATES: usize = 25;
 const ALL_CANDIDATES: usize = 60;
 
 /// Number of inputs for which a double spend is searched.
-const INPUTS_SEARCHED: usize = 20;
+pub(super) const INPUTS_SEARCHED: usize = 20;
 
 /// Number of blocks outside the active chain in which a transaction is searched. The highest come first.
-const STALE_BLOCKS: usize = 50;
+pub(super) const STALE_BLOCKS: usize = 50;
 
 /// A search through whole blocks ends after this many bytes.
 const BYTES_READ: usize = 2 << 20;
@@ -123,7 +123,7 @@ pub(super) async fn getlosttransaction(context: &Context, arguments: &Arguments)
     if find(context, txid, None).await?.is_some() {
         return Ok(Value::Null);
     }
-    let Lost::Found { located, rival: replaced_by } = find_lost(context, txid).await? else {
+    let Lost::Found(located) = find_lost(context, txid).await? else {
         return Ok(Value::Null);
     };
 
@@ -135,22 +135,20 @@ pub(super) async fn getlosttransaction(context: &Context, arguments: &Arguments)
     let details = Details { spent: spent.as_deref(), hex: true, place };
     json_of(&LostTransaction {
         transaction: transaction_info(&located.transaction, &context.params, details),
-        replaced_by,
+        replaced_by: rival_of(context, &located.transaction).await?,
     })
 }
 
-/// Another transaction that spends a coin of this one: the winner of a double spend.
+/// Another transaction that spends a coin of this one: the winner of a double spend. A confirmed one comes first.
 pub(crate) async fn rival_of(context: &Context, transaction: &Transaction) -> Result<Option<Txid>> {
     let txid = transaction.txid();
     let coins: Vec<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
     let waiting = context.node.call(move |core, _| coins.iter().find_map(|coin| core.node.mempool().spender(coin)));
-    if let Some(spender) = waiting.await? {
-        return Ok(Some(spender).filter(|spender| *spender != txid));
-    }
+    let waiting = waiting.await?;
 
     let inputs = transaction.inputs.clone();
-    let confirmed = context.read(move |store| confirmed_spender(store, &inputs));
-    Ok(confirmed.await?.map_err(store_error)?.filter(|spender| *spender != txid))
+    let confirmed = context.read(move |store| confirmed_spender(store, &inputs)).await?.map_err(store_error)?;
+    Ok(confirmed.or(waiting).filter(|spender| *spender != txid))
 }
 
 /// A transaction of the active chain that spends the coin of one of these inputs.
@@ -174,26 +172,22 @@ fn confirmed_spender(store: &Store, inputs: &[Input]) -> Result<Option<Txid>, St
 }
 
 pub(super) enum Lost {
-    Found {
-        located: Located,
-        rival: Option<Txid>,
-    },
+    Found(Located),
     /// With a sentence about the limit at which the search has ended, if any.
     NotFound {
         limit: Option<String>,
     },
 }
 
-/// Finds a transaction that is neither in the mempool nor in the active chain, with its rival. It is in a stale block,
-/// or it was replaced: the node remembers for a while what has left its mempool.
+/// Finds a transaction that is neither in the mempool nor in the active chain. It is in a stale block, or it was
+/// replaced: the node remembers for a while what has left its mempool.
 pub(super) async fn find_lost(context: &Context, txid: Txid) -> Result<Lost> {
     let stale = context.ask(stale_blocks).await?;
     for &hash in &stale.highest {
         let Some(block) = body(context, hash).await? else { continue };
         if let Some(position) = block.transactions.iter().position(|transaction| transaction.txid() == txid) {
             let transaction = block.transactions[position].clone();
-            let rival = rival_of(context, &transaction).await?;
-            return Ok(Lost::Found { located: Located { transaction, block: Some((hash, position)) }, rival });
+            return Ok(Lost::Found(Located { transaction, block: Some((hash, position)) }));
         }
     }
 
@@ -202,13 +196,12 @@ pub(super) async fn find_lost(context: &Context, txid: Txid) -> Result<Lost> {
         return Ok(Lost::NotFound { limit: stale.limit_after(stale.highest.len()) });
     };
 
-    let rival = rival_of(context, &transaction).await?;
-    if rival.is_none() {
+    if rival_of(context, &transaction).await?.is_none() {
         let limit =
             "The mempool has refused or dropped it, and a short search has found no transaction that replaced it.";
         return Ok(Lost::NotFound { limit: Some(limit.to_owned()) });
     }
-    Ok(Lost::Found { located: Located { transaction: Transaction::clone(&transaction), block: None }, rival })
+    Ok(Lost::Found(Located { transaction: Transaction::clone(&transaction), block: None }))
 }
 
 /// The error of a search that has found nothing, and may have ended at a limit.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
+use tally_node_core::chain::index::Entry;
 use tally_present::forks::BlockLabel;
 use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
@@ -72,6 +73,10 @@ impl Summary {
 }
 
 impl BlockId {
+    pub(super) fn of(block: &Entry) -> BlockId {
+        BlockId { height: block.height, hash: block.hash }
+    }
+
     pub(crate) fn label(self, summary: Option<&Summary>) -> BlockLabel {
         BlockLabel {
             height: self.height,

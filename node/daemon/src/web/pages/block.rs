@@ -6,15 +6,15 @@ mod tree;
 use std::sync::Arc;
 
 use maud::{Markup, html};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::store::BlockUndo;
 use tally_node_store::index::records::fee;
 use tally_present::flow::CoinState;
-use tally_present::forks::Standing;
 use tally_present::human::large_number;
 use tally_present::miner_name::MinerName;
 use tally_present::owners::Owners;
+use tally_present::status::BranchStatus;
 use tally_primitives::block::{Block, Header};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::transaction::{Coin, Transaction};
@@ -24,7 +24,9 @@ use tally_rpc::chain::HeaderInfo;
 use super::{App, Asked, branch};
 use crate::machine::task::blocking;
 use crate::rpc::methods::chain::{body, header_info, undo};
-use crate::rpc::methods::forks::standing_of;
+use crate::rpc::methods::forks::payments::{Followed, follow};
+use crate::rpc::methods::status::StatusSearch;
+use crate::rpc::methods::summaries::BlockId;
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Failure, MAX_TILES, Memo, Page, Paging, Piece, Pieces, Result};
 use header::Attempt;
@@ -39,7 +41,8 @@ const MAX_RIVALS: usize = 10;
 pub(super) struct BlockPage {
     #[serde(flatten)]
     header: HeaderInfo,
-    fate: ChainStatus,
+    #[serde(rename = "fate", serialize_with = "serialize_fate")]
+    status: BranchStatus,
     /// The 80 bytes.
     header_hex: String,
     /// The header's hash with its nonce, and with the nonces before and after. The genesis block has none.
@@ -48,8 +51,9 @@ pub(super) struct BlockPage {
     same_height: Vec<Rival>,
     #[serde(skip)]
     raw: Header,
+    /// What has become of the payments of a block outside the active chain.
     #[serde(skip)]
-    standing: Option<Standing>,
+    followed: Option<Followed>,
     /// Whether the block was deleted, or never stored.
     #[serde(skip)]
     is_pruned: bool,
@@ -63,25 +67,13 @@ struct Rival {
     active: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-enum ChainStatus {
-    Active,
-    /// Its chain has more work than the active one, and is not connected yet.
-    Pending,
-    Stale,
-    Invalid,
-}
-
-impl ChainStatus {
-    /// The state of the coins that such a block makes.
-    fn coin_state(self) -> CoinState {
-        match self {
-            ChainStatus::Active => CoinState::Unspent,
-            ChainStatus::Pending => CoinState::Waiting,
-            ChainStatus::Stale | ChainStatus::Invalid => CoinState::Lost,
-        }
-    }
+fn serialize_fate<S: Serializer>(status: &BranchStatus, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+    serializer.serialize_str(match status {
+        BranchStatus::Active => "active",
+        BranchStatus::Downloading | BranchStatus::NotConnected => "pending",
+        BranchStatus::LessWork | BranchStatus::EqualWork => "stale",
+        BranchStatus::Invalid => "invalid",
+    })
 }
 
 #[derive(Serialize)]
@@ -141,6 +133,12 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
         let paging = Paging::of(asked.page, block.transactions.len(), TRANSACTIONS)?;
         let owners = app.owners().await?;
         let height = page.header.height;
+
+        if page.status != BranchStatus::Active {
+            let mut followed = follow(context, &mut StatusSearch::new(context), &[BlockId { height, hash }]).await?;
+            followed.listed.iter_mut().for_each(|listed| listed.learn_names(&owners));
+            page.followed = Some(followed);
+        }
         page.body = Some(blocking(move || Body::of(&block, height, undo.as_ref(), paging, &owners)).await?);
     }
     Ok(page)
@@ -150,13 +148,6 @@ pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage
 fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
     let header = header_info(chain, hash)?;
     let raw = *chain.header(hash)?;
-    let standing = standing_of(chain, hash);
-    let fate = match standing {
-        None => ChainStatus::Active,
-        Some(Standing::LessWork | Standing::EqualWork) => ChainStatus::Stale,
-        Some(Standing::Downloading | Standing::NotConnected) => ChainStatus::Pending,
-        Some(Standing::Invalid) => ChainStatus::Invalid,
-    };
 
     let active = chain.block_at(header.height).map(|hash| Rival { hash, active: true });
     let inactive = branch::inactive_at(chain, header.height).into_iter().map(|hash| Rival { hash, active: false });
@@ -167,9 +158,9 @@ fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
         nonces: (header.height > Height::GENESIS).then(|| header::attempts(&raw, &header.target)),
         same_height: rivals.take(MAX_RIVALS).collect(),
         header,
-        fate,
+        status: chain.branch_status(hash)?,
         raw,
-        standing,
+        followed: None,
         is_pruned: false,
         body: None,
     })
@@ -262,7 +253,7 @@ impl Page for BlockPage {
 impl BlockPage {
     /// The block's hash, which links to its transactions need if it is not in the active chain.
     fn elsewhere_in(&self) -> Option<&BlockHash> {
-        (self.fate != ChainStatus::Active).then_some(&self.header.hash)
+        (self.status != BranchStatus::Active).then_some(&self.header.hash)
     }
 
     fn introduction(&self) -> Markup {
@@ -272,16 +263,16 @@ impl BlockPage {
 
         html! {
             p.lead {
-                @match self.standing {
-                    None => { span.good { "In the active chain" } ", with " (parts::count(confirmations, "confirmation")) "." }
-                    Some(Standing::Invalid) => { span.bad { "Invalid: " (branch::explanation(Standing::Invalid)) } }
-                    Some(standing) => { span.warn { "Not in the active chain: " (branch::explanation(standing)) } }
+                @match self.status {
+                    BranchStatus::Active => { span.good { "In the active chain" } ", with " (parts::count(confirmations, "confirmation")) "." }
+                    BranchStatus::Invalid => { span.bad { "This block is " (self.status.describe_block()) "." } }
+                    status => { span.warn { "This block is " (status.describe_block()) "." } }
                 }
                 @if let Some(miner) = miner { " Mined by " bdi { (miner) } "." }
                 @if let Some(previous) = &header.previousblockhash { " " a.step href={ "/block/" (previous) } rel="prev" { "← Previous block" } }
                 @if let Some(next) = &header.nextblockhash { " " a.step href={ "/block/" (next) } rel="next" { "Next block →" } }
             }
-            @if !self.same_height.is_empty() || self.standing.is_some() {
+            @if !self.same_height.is_empty() || self.status != BranchStatus::Active {
                 p.lead {
                     @for (index, rival) in self.same_height.iter().enumerate() {
                         @if index == 0 { "Also at height " (header.height) ": " } @else { ", " }
@@ -290,6 +281,10 @@ impl BlockPage {
                     }
                     " " a.step href="/forks" { "See the forks" }
                 }
+            }
+            @if let Some(followed) = &self.followed {
+                @for listed in &followed.listed { p.payment { (branch::payment(listed)) " is " (branch::verdict(&listed.fate)) "." } }
+                @for remark in followed.unlisted.remarks() { p.faint { (remark) } }
             }
         }
     }
@@ -412,7 +407,7 @@ impl BlockPage {
         };
         html! {
             h2 #transactions { (parts::count(usize::try_from(self.header.n_tx).unwrap_or(0), "transaction")) }
-            @if !body.pieces.first.is_empty() { (parts::drawing(&body.pieces, self.fate.coin_state(), self.elsewhere_in())) }
+            @if self.status == BranchStatus::Active && !body.pieces.first.is_empty() { (parts::drawing(&body.pieces, CoinState::Unspent, None)) }
             (parts::table(&headings, &rows))
             (body.paging.links(&format!("/block/{}?", self.header.hash)))
         }

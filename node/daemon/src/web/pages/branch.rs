@@ -1,22 +1,34 @@
-//! Where a block is among the branches: why it is not in the active chain, and which other blocks have its height.
+//! What pages say about a block outside the active chain: what has become of its payments, and which other blocks have
+//! its height.
 
 use std::collections::BTreeSet;
 
+use maud::{Markup, html};
 use tally_node_core::chain::Chain;
-use tally_present::forks::Standing;
+use tally_present::forks::BranchPayment;
+use tally_present::status::TransactionStatus;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
-/// Why a block is not in the active chain: a sentence without its capital letter.
-pub(super) fn explanation(standing: Standing) -> &'static str {
-    match standing {
-        Standing::LessWork => "another chain has more work.",
-        Standing::EqualWork => {
-            "both chains have equal work, and this node got the other one first. The next block decides."
-        }
-        Standing::Downloading => "its chain has more work, but this node is still downloading the blocks.",
-        Standing::NotConnected => "its chain has more work, but this node has not connected the blocks.",
-        Standing::Invalid => "this block or one of its ancestors breaks a rule, or was marked as invalid manually.",
+use crate::web::parts;
+
+/// A link to the page of a payment: in its own block, unless the active chain or the mempool has it.
+pub(super) fn payment(listed: &BranchPayment) -> Markup {
+    let block = Some(&listed.block).filter(|_| !listed.fate.is_present());
+    html! { a.undone[listed.fate.is_lost()] href=(parts::transaction_path(&listed.payment.txid, block)) { (listed.payment) } }
+}
+
+/// What has become of a transaction, with a link to the block or the transaction that shows it.
+pub(super) fn verdict(status: &TransactionStatus) -> Markup {
+    let evidence = match status {
+        TransactionStatus::Confirmed { block, .. } => Some(format!("/block/{block}")),
+        TransactionStatus::Waiting => Some("/mempool".to_owned()),
+        _ => status.rival().map(|rival| parts::transaction_path(&rival.txid, None)),
+    };
+
+    html! {
+        span.bad[status.is_lost()].good[matches!(status, TransactionStatus::Confirmed { .. })] { (status.state()) } ": "
+        @if let Some(path) = evidence { a href=(path) { (status.reason()) } } @else { (status.reason()) }
     }
 }
 

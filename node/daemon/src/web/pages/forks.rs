@@ -6,17 +6,18 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::EntryId;
-use tally_present::forks::{BranchPayment, Caption, Fate, Fork, Forks, Standing, Verdict};
+use tally_present::forks::{Caption, Fork, Forks};
 use tally_present::miner_name::MinerName;
+use tally_present::status::BranchStatus;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_rpc::chain::ChainTip;
 use tokio::sync::Mutex;
 
-use super::App;
+use super::{App, branch};
 use crate::rpc::Context;
-use crate::rpc::methods::forks::{self, highest, other_ends, standing};
+use crate::rpc::methods::forks::{self, highest, other_ends};
 use crate::web::chain::{self, Cell, Row};
 use crate::web::colours::Palette;
 use crate::web::parts::{self, Page, Result};
@@ -41,7 +42,7 @@ struct Branch {
     tip: ChainTip,
     chainwork: Work,
     #[serde(skip)]
-    standing: Standing,
+    standing: BranchStatus,
     /// The last block that the branch has in common with the active chain.
     fork: Option<ForkPoint>,
     /// The highest blocks of the branch, highest first.
@@ -99,7 +100,7 @@ fn branch(chain: &Chain, end: EntryId) -> Branch {
 
     let fork = tip.height.checked_sub_blocks(tip.branchlen).filter(|_| own > 0);
     let fork = fork.and_then(|height| Some(ForkPoint { height, hash: chain.block_at(height)? }));
-    Branch { chainwork: index.get(end).work, standing: standing(chain, index.get(end)), tip, fork, blocks }
+    Branch { chainwork: index.get(end).work, standing: chain.status_of_end(end), tip, fork, blocks }
 }
 
 /// The miners whose blocks the drawing of a fork has.
@@ -111,27 +112,6 @@ pub(super) fn miners(fork: &Fork) -> impl Iterator<Item = &MinerName> {
 /// The id of a fork's section. It stays while the branch grows, and branches with the same first block share it.
 pub(super) fn anchor(fork: &Fork) -> String {
     fork.other.blocks.first().map(|first| format!("fork-{}", first.hash)).unwrap_or_default()
-}
-
-/// What has become of a payment, with a link to the block or the transaction that shows it.
-pub(super) fn verdict(listed: &BranchPayment) -> Markup {
-    let Verdict { state, reason } = listed.verdict();
-    let evidence = match &listed.fate {
-        Fate::Confirmed { block, .. } => Some(format!("/block/{block}")),
-        Fate::Waiting => Some("/mempool".to_owned()),
-        Fate::Conflict { winner, .. } => Some(parts::transaction_path(&winner.txid, None)),
-        Fate::NoCoin | Fate::Absent => None,
-    };
-
-    html! {
-        span.bad[listed.is_lost()].good[matches!(listed.fate, Fate::Confirmed { .. })] { (state) } ": "
-        @if let Some(path) = evidence { a href=(path) { (reason) } } @else { (reason) }
-    }
-}
-
-/// The page of a payment: in its own block, unless the active chain or the mempool has it.
-fn path_of(listed: &BranchPayment) -> String {
-    parts::transaction_path(&listed.payment.txid, (!listed.is_elsewhere()).then_some(&listed.block))
 }
 
 impl Page for ForksPage {
@@ -171,8 +151,8 @@ fn describe(fork: &Fork, palette: &Palette<'_>) -> Markup {
     let first = fork.root.height.next();
     let active = [vec![Cell::Block(&fork.root)], chain::cells(first, &fork.active.blocks)].concat();
     let rows = [
-        Row { first_column: 0, cells: active, standing: None },
-        Row { first_column: 1, cells: chain::cells(first, &fork.other.blocks), standing: Some(fork.standing) },
+        Row { first_column: 0, cells: active, status: BranchStatus::Active },
+        Row { first_column: 1, cells: chain::cells(first, &fork.other.blocks), status: fork.standing },
     ];
 
     html! {
@@ -185,8 +165,7 @@ fn describe(fork: &Fork, palette: &Palette<'_>) -> Markup {
         p { (fork.reason()) }
         @for listed in &fork.payments {
             p.payment {
-                a.undone[listed.is_lost()] href=(path_of(listed)) { (listed.payment) }
-                ", in block " (listed.height) " of the other branch, is " (verdict(listed)) "."
+                (branch::payment(listed)) ", in block " (listed.height) " of the other branch, is " (branch::verdict(&listed.fate)) "."
             }
         }
         p.faint { (fork.remarks().join(" ")) }
@@ -207,10 +186,11 @@ fn list(branches: &[&Branch]) -> Markup {
                 td.number { (branch.tip.branchlen) }
                 td {
                     @match branch.standing {
-                        Standing::LessWork => "less work",
-                        Standing::EqualWork => "equal work",
-                        Standing::Downloading | Standing::NotConnected => "pending",
-                        Standing::Invalid => "invalid",
+                        BranchStatus::Active => "active",
+                        BranchStatus::LessWork => "less work",
+                        BranchStatus::EqualWork => "equal work",
+                        BranchStatus::Downloading | BranchStatus::NotConnected => "pending",
+                        BranchStatus::Invalid => "invalid",
                     }
                 }
             }

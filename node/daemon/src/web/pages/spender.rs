@@ -9,7 +9,7 @@ use tally_primitives::transaction::OutPoint;
 
 use super::address::place_of;
 use crate::rpc::Context;
-use crate::rpc::methods::fate::{confirmed_at, locate};
+use crate::rpc::methods::fate::locate;
 use crate::rpc::methods::spenders::{Search, Spender};
 use crate::web::parts::{self, Failure, Page, Result};
 
@@ -28,8 +28,9 @@ pub(super) async fn read(context: &Context, txid: &str, index: &str, after: Opti
     let outpoint: OutPoint = format!("{txid}:{index}")
         .parse()
         .map_err(|_| Failure::bad("Give the id of a transaction and the number of an output."))?;
-    let (located, status) = locate(context, outpoint.txid, None).await?;
-    let output = located.transaction.outputs.get(outpoint.index as usize).copied().zip(confirmed_at(status));
+    let located = locate(context, outpoint.txid, None).await?;
+    let made = context.read(move |store| store.view().transaction(&outpoint.txid)).await??;
+    let output = located.transaction.outputs.get(outpoint.index as usize).copied().zip(made);
     let nobody = || Failure::unknown(format!("This node knows no block that spends {outpoint}."));
     let (output, made) = output.ok_or_else(nobody)?;
     let mut found = Spender::After(after.map_or(Ok(made), place_of)?);

@@ -4,10 +4,11 @@
 use maud::{Markup, html};
 use tally_node_store::index::records::fee;
 use tally_present::conflict::Outcome;
-use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::fate::{Rival, SpendStatus, TransactionFate};
 use tally_present::flow::{self, CoinState, Pile, Role};
 use tally_present::miner_name::MinerName;
 use tally_present::owners::Owners;
+use tally_present::status::TransactionStatus;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
@@ -43,10 +44,6 @@ impl Story<'_> {
         }
     }
 
-    fn is_replaced(&self) -> bool {
-        self.fate.lost_to.as_ref().is_some_and(|winner| winner.outcome == Outcome::Replaced)
-    }
-
     fn address(&self, lock: LockHash) -> Address {
         Address::new(self.params.address_prefix.clone(), lock)
     }
@@ -66,7 +63,7 @@ impl Story<'_> {
             let row = Row {
                 picture: Some(drawing::cube("block", &height.to_string())),
                 value,
-                is_lost: self.fate.place.is_lost(),
+                is_lost: self.fate.status.is_gone(),
                 lines: [
                     html! { (flow::coinbase_source(Some(height))) },
                     html! { (value) },
@@ -110,33 +107,36 @@ impl Story<'_> {
 
     fn outputs(&self, roles: &[Role]) -> Side {
         let (drawn, pile) = self.fate.drawn_outputs(self.followed);
-        let is_lost = self.fate.place.is_lost();
+        let status = &self.fate.status;
+        let state = status.coin_state();
         let height = self.fate.place.height();
         let is_reward = self.fate.transaction.is_coinbase() && height > Height::GENESIS;
-        let (state, remark) = match self.fate.place {
-            _ if self.is_replaced() => (CoinState::Lost, "the newer version pays instead".to_owned()),
-            _ if is_lost => (CoinState::Lost, "lost: nobody can spend them".to_owned()),
-            Status::Waiting { .. } => (CoinState::Waiting, "waiting for a block".to_owned()),
-            _ if is_reward => (
-                CoinState::Unspent,
-                format!("spendable from block {}", height.saturating_add(self.params.coinbase_maturity)),
-            ),
-            _ => (CoinState::Unspent, "the new coins".to_owned()),
+        let remark = match state {
+            CoinState::Lost if status.is_lost() => format!("{}: nobody can spend them", status.state()),
+            CoinState::Lost => "the newer version pays instead".to_owned(),
+            CoinState::Waiting if status.is_present() => "waiting for a block".to_owned(),
+            CoinState::Waiting => "not in the active chain".to_owned(),
+            _ if is_reward => format!("spendable from block {}", height.saturating_add(self.params.coinbase_maturity)),
+            _ => "the new coins".to_owned(),
         };
-        let mut rows: Vec<Row> =
-            drawn.into_iter().map(|index| self.output(index, roles[index], state, is_reward)).collect();
+
+        let mut rows: Vec<Row> = drawn.into_iter().map(|index| self.output(index, roles[index], is_reward)).collect();
         rows.extend(pile.map(|pile| piled(pile, true, state, "#outputs")));
         rows.extend(self.fate.spent.as_ref().map(|spent| {
             let value = fee(&self.fate.transaction, spent);
+            let is_lost = status.is_gone();
             let text = if is_lost { "not paid" } else { "the rest, for the miner" };
-            let link = self.fate.place.block().filter(|_| !is_lost).map(|block| format!("/block/{block}"));
+            let link = match status {
+                TransactionStatus::Confirmed { block, .. } => Some(format!("/block/{block}")),
+                _ => None,
+            };
             Row { picture: None, value, is_lost, lines: [html! { "Fee" }, html! { (value) }, html! { (text) }], link }
         }));
         Side { title: count(self.fate.transaction.outputs.len(), "output"), remark, rows }
     }
 
-    /// An output links to its spender, or else to its address. `unspent` is its state until it has one.
-    fn output(&self, index: usize, role: Role, unspent: CoinState, is_reward: bool) -> Row {
+    /// An output links to its spender, or else to its address.
+    fn output(&self, index: usize, role: Role, is_reward: bool) -> Row {
         let output = self.fate.transaction.outputs[index];
         let spent = |text: String, link: String| (CoinState::Spent, text, link);
         let (state, text, link) = match self.fate.fates.get(&index) {
@@ -150,13 +150,9 @@ impl Story<'_> {
                 spent("spent: search where".to_owned(), format!("/spender/{}/{index}", self.fate.txid))
             }
             _ => {
-                let text = match unspent {
-                    CoinState::Lost if self.is_replaced() => "replaced",
-                    CoinState::Lost => "lost",
-                    CoinState::Waiting => "unconfirmed",
-                    _ => "unspent: a UTXO",
-                };
-                (unspent, text.to_owned(), format!("/address/{}", self.address(output.lock)))
+                let status = &self.fate.status;
+                let link = format!("/address/{}", self.address(output.lock));
+                (status.coin_state(), status.describe_coin().to_owned(), link)
             }
         };
         let miner = MinerName::of_coinbase(&self.fate.transaction).filter(|_| is_reward);

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_store::index::records::fee;
 use tally_present::conflict::Outcome;
-use tally_present::fate::{Rival, SpendStatus, Status, TransactionFate};
+use tally_present::fate::{Place, Rival, SpendStatus, TransactionFate};
 use tally_present::flow::{self, Role};
+use tally_present::status::TransactionStatus;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, SigHash, Txid, Wtxid};
 use tally_primitives::params::Params;
@@ -15,7 +16,7 @@ use tally_rpc::outbid::Outbid;
 
 use super::story::Story;
 use super::witness::{Facts, WitnessReport};
-use super::{App, Asked, bytes};
+use super::{App, Asked, branch, bytes};
 use crate::machine::task::blocking;
 use crate::rpc::methods::{fate, fees};
 use crate::web::parts::{self, Failure, Memo, Page, Paging, Result};
@@ -29,7 +30,8 @@ pub(super) struct TransactionPage {
     version: u32,
     size: usize,
     coinbase: bool,
-    place: Status,
+    status: TransactionStatus,
+    place: Place,
     /// `None` for a coinbase, and if the spent coins are unknown.
     fee: Option<Amount>,
     fee_rate: Option<FeeRate>,
@@ -84,13 +86,13 @@ pub(super) async fn read(app: &App, txid: &str, asked: &Asked) -> Result<Transac
     let paging = Paging::of(asked.page, transaction.inputs.len().max(transaction.outputs.len()), ROWS)?;
     let listed = paging.rows(&transaction.outputs).map(|(index, _)| index);
     let wanted = fate.drawn_outputs(followed).0.into_iter().chain(listed).collect();
-    fate.fates = fate::of_outputs(context, transaction, fate.place, wanted).await?;
+    fate.fates = fate::of_outputs(context, transaction, &fate.status, wanted).await?;
 
     let owners = app.owners().await?;
-    fate.learn_change(&owners);
+    fate.learn_owners(&owners);
 
-    let outbid = match fate.place {
-        Status::Waiting { .. } => context.node.call(move |core, _| fees::outbid(core.node.mempool(), txid)).await?,
+    let outbid = match fate.status {
+        TransactionStatus::Waiting => context.node.call(move |core, _| fees::outbid(core.node.mempool(), txid)).await?,
         _ => None,
     };
 
@@ -140,6 +142,7 @@ fn judge(story: &Story<'_>, paging: Paging) -> TransactionPage {
         version: transaction.version,
         size,
         coinbase: transaction.is_coinbase(),
+        status: story.fate.status.clone(),
         place,
         fee,
         fee_rate: fee.map(|fee| FeeRate::of(fee, size)),
@@ -170,8 +173,7 @@ impl Page for TransactionPage {
 
     fn content(&self) -> Markup {
         html! {
-            @if let Some(winner) = &self.lost_to { (winner.markup(Outcome::about_loser)) }
-            (self.standing())
+            (self.describe_status())
             @if let Some(outbid) = &self.outbid { p { (outbid) " " a href="/mempool" { "See the queue" } "." } }
             @if let Some(loser) = &self.won_against { (loser.markup(Outcome::about_winner)) }
             (self.pictures)
@@ -200,27 +202,25 @@ impl Page for TransactionPage {
 impl TransactionPage {
     fn path(&self) -> String {
         match &self.place {
-            Status::Stale { block, .. } => format!("/tx/{}?block={block}&", self.txid),
+            Place::Stale { block, .. } => format!("/tx/{}?block={block}&", self.txid),
             _ => format!("/tx/{}?", self.txid),
         }
     }
 
-    fn standing(&self) -> Markup {
+    fn describe_status(&self) -> Markup {
         html! {
             @match &self.place {
-                Status::Waiting { .. } => { p.warn { "Unconfirmed: this transaction is in the mempool, but not in a block yet." } }
-                Status::Replaced { .. } => {}
-                Status::Confirmed { block, height, time, confirmations, .. } => {
+                Place::Waiting { .. } => { p.warn { "Unconfirmed: this transaction is in the mempool, but not in a block yet." } }
+                Place::Replaced { .. } => { @if let Some(winner) = &self.lost_to { (winner.markup(Outcome::about_loser)) } }
+                Place::Confirmed { block, height, time, confirmations, .. } => {
                     p {
                         span.good { (parts::count(usize::try_from(*confirmations).unwrap_or(0), "confirmation")) }
                         ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::confirmation_time(*height, *time))
                     }
                 }
-                Status::Stale { block, height, by: Some(_), .. } => {
-                    p { "Its block " (height) " (" (parts::block(block)) ") is not in the active chain." }
-                }
-                Status::Stale { block, height, .. } => {
-                    p.bad { "In block " (height) " (" (parts::block(block)) "), which is not in the active chain. " a href={ "/tx/" (self.txid) } { "Look for it in the active chain" } }
+                Place::Stale { block, height, standing, .. } => {
+                    p { "This transaction is " (branch::verdict(&self.status)) "." }
+                    p.faint { "You see it as block " (height) " (" (parts::block(block)) ") has it. That block is " (standing.describe_block()) "." }
                 }
             }
         }

@@ -85,7 +85,7 @@ fn a_tie_has_no_loser() {
     submit_branch(&node, 2, 2, &[pay(0, lock_of(&key(6)), b"")]);
 
     let page = words(&html(&node, "/forks"));
-    assert!(page.contains("a tie, 2 blocks against 2") && page.contains("is not in the active chain"), "{page}");
+    assert!(page.contains("a tie, 2 blocks against 2") && page.contains("is in conflict"), "{page}");
     assert!(["lost", "dropped", "reward"].iter().all(|word| !page.contains(word)), "{page}");
     assert_eq!(data(&node, "/")["payments"].as_array().unwrap().len(), 1);
 }

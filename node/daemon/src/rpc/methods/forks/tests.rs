@@ -4,7 +4,7 @@ use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::EntryId;
 use tally_node_core::chain::store::memory::MemoryStore;
 use tally_node_core::testing::{TestChain, branch_on, now, params, sealed};
-use tally_present::forks::Standing;
+use tally_present::status::BranchStatus;
 use tally_primitives::block::Block;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
@@ -47,13 +47,13 @@ fn headers_with_more_work_are_pending() {
     test.mine(1, 1);
     let branch = from_genesis(3, 2);
     test.offer(&branch[0]).unwrap();
-    assert_eq!(newest(&test).standing, Standing::EqualWork);
+    assert_eq!(newest(&test).standing, BranchStatus::EqualWork);
 
     for block in &branch[1..] {
         test.chain.accept_header(&block.header, now()).unwrap();
     }
     let fork = newest(&test);
-    assert_eq!(fork.standing, Standing::Downloading);
+    assert_eq!(fork.standing, BranchStatus::Downloading);
     assert_eq!([fork.active.length, fork.other.length, fork.once_active], [1, 3, 0]);
     assert_eq!(Vec::from_iter(fork.to_read.iter().map(|block| block.hash)), [branch[0].hash()]);
 }
@@ -77,7 +77,7 @@ fn an_invalid_branch_names_its_first_bad_block() {
     test.chain.invalidate_block(&blocks[2].hash()).unwrap();
 
     let fork = newest(&test);
-    assert_eq!(fork.standing, Standing::Invalid);
+    assert_eq!(fork.standing, BranchStatus::Invalid);
     assert_eq!(fork.invalid_from, Some(Height::new(3)));
     assert_eq!([fork.root.height.get(), fork.active.length, fork.other.length], [2, 0, 3]);
 }
@@ -104,7 +104,7 @@ fn fewer_blocks_can_have_more_work() {
 
     // In multiples of the easiest block: 1 + 1 + 2 + 4 against 6.
     let fork = newest(&test);
-    assert_eq!(fork.standing, Standing::LessWork);
+    assert_eq!(fork.standing, BranchStatus::LessWork);
     assert_eq!([fork.active.length, fork.other.length, fork.blocks_since], [4, 6, 1]);
     assert!(fork.active.work > fork.other.work);
 }

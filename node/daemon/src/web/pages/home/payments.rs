@@ -16,7 +16,7 @@ use tokio::sync::Mutex;
 use crate::rpc::Context;
 use crate::rpc::methods::chain::body;
 use crate::rpc::methods::summaries::{BlockId, summary};
-use crate::web::pages::{App, forks};
+use crate::web::pages::{App, branch};
 use crate::web::parts::{self, Result};
 
 const MAX_PAYMENTS: usize = 10;
@@ -95,9 +95,9 @@ fn lost(fork: &Fork, lowest: Height, owners: &Owners) -> impl Iterator<Item = Ro
     let undone = fork
         .payments
         .iter()
-        .filter(move |listed| listed.height >= lowest && listed.is_lost() && fork.has_checked(listed));
+        .filter(move |listed| listed.height >= lowest && listed.fate.is_lost() && fork.has_checked(listed));
     undone.map(|listed| {
-        let state = State::Lost { block: listed.block, height: listed.height, verdict: forks::verdict(listed) };
+        let state = State::Lost { block: listed.block, height: listed.height, verdict: branch::verdict(&listed.fate) };
         Row::of(&listed.payment.transaction, state, owners)
     })
 }

@@ -1,7 +1,8 @@
 //! The last blocks as a chain, with the branches that forked from them, and the mempool as the next block.
 
 use maud::{Markup, html};
-use tally_present::forks::{BlockLabel, Fork, Standing};
+use tally_present::forks::{BlockLabel, Fork};
+use tally_present::status::BranchStatus;
 
 use crate::web::chain::{self, Cell, Row};
 use crate::web::colours::Palette;
@@ -17,7 +18,7 @@ const NAMED_FORKS: usize = 3;
 /// `blocks` are the last ones, lowest first.
 pub(super) fn markup(blocks: &[BlockLabel], forks: &[Fork], waiting: usize, palette: &Palette<'_>) -> Markup {
     let cells = blocks.iter().map(Cell::Block).chain([Cell::Next(waiting)]).collect();
-    let mut rows = vec![Row { first_column: 0, cells, standing: None }];
+    let mut rows = vec![Row { first_column: 0, cells, status: BranchStatus::Active }];
 
     // All branches share one row, so an older one is left out where a newer one has the room.
     for branch in forks.iter().filter_map(|fork| branch(fork, blocks)) {
@@ -54,7 +55,7 @@ fn branch<'a>(fork: &'a Fork, blocks: &[BlockLabel]) -> Option<Row<'a>> {
         room -= cell.columns();
         cells.push(cell);
     }
-    (!cells.is_empty()).then_some(Row { first_column, cells, standing: Some(fork.standing) })
+    (!cells.is_empty()).then_some(Row { first_column, cells, status: fork.standing })
 }
 
 fn describe(fork: &Fork) -> String {
@@ -62,12 +63,14 @@ fn describe(fork: &Fork) -> String {
     let blocks = count(fork.other.length as usize, "block");
 
     match fork.standing {
-        Standing::LessWork if fork.once_active > 0 => format!("After block {root}, a branch of {blocks} was dropped."),
-        Standing::LessWork => format!("After block {root}, a branch of {blocks} lost."),
-        Standing::EqualWork => format!("After block {root}, two branches have equal work."),
-        Standing::Downloading | Standing::NotConnected => {
+        BranchStatus::LessWork if fork.once_active > 0 => {
+            format!("After block {root}, a branch of {blocks} was dropped.")
+        }
+        BranchStatus::Active | BranchStatus::LessWork => format!("After block {root}, a branch of {blocks} lost."),
+        BranchStatus::EqualWork => format!("After block {root}, two branches have equal work."),
+        BranchStatus::Downloading | BranchStatus::NotConnected => {
             format!("After block {root}, a branch of {blocks} is pending.")
         }
-        Standing::Invalid => format!("After block {root}, a branch of {blocks} is invalid."),
+        BranchStatus::Invalid => format!("After block {root}, a branch of {blocks} is invalid."),
     }
 }
