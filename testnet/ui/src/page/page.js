@@ -162,7 +162,7 @@ export class Page {
         this.headline = new Headline(model);
         this.network = new Network(model, this.controls);
         this.pulses = new Pulses(this.network, model);
-        this.opened = new Opened(model, source, (thing) => {
+        this.opened = new Opened(model, source, this.controls, (thing) => {
             this.choose(thing && thing.kind !== "node" ? thing.id : null);
             this.chain.markOpened(thing?.kind === "block" ? thing.id : null);
             if (thing?.kind !== "node" && !source.inside) this.network.chosen.choose(null);

@@ -25,6 +25,48 @@ const COLUMNS = {
 
 const value = (text) => Number.parseFloat(text) * (UNITS[text.at(-1)] ?? 1);
 
+/** The buttons that control one node, for its row and for its card. */
+export class NodeButtons {
+    /**
+     * @param {import("./controls.js").Controls} controls
+     * @param {string} name
+     */
+    constructor(controls, name) {
+        this.controls = controls;
+        this.name = name;
+        this.answer = html("output", { class: "answer" });
+
+        this.mine = this.make("mine", say("nodes.mine"), say("nodes.mine-one", { name }));
+        this.kill = this.make("kill", say("nodes.kill"), say("nodes.kill-one", { name }));
+        this.start = this.make("start", say("nodes.start"), say("nodes.start-one", { name }));
+        this.restart = this.make("restart", say("nodes.restart"), say("nodes.restart-one", { name }));
+        this.upgrade = this.make("upgrade", say("nodes.upgrade"), say("nodes.upgrade-one", { name }));
+    }
+
+    make(action, text, label) {
+        const made = html("button", { type: "button", "aria-label": label }, text);
+        made.disabled = !this.controls.allowed;
+        made.classList.toggle("cannot", !this.controls.can(action));
+
+        // People click several times to get several blocks.
+        const send = () => this.controls.send(action, { node: this.name }, this.answer);
+        if (action === "mine") made.addEventListener("click", send);
+        else onPress(made, send);
+        return made;
+    }
+
+    /** Hides the buttons that do not fit the node's state. @param {Record<string, any>} node */
+    update(node) {
+        const isOwnProcess = node.running && !node.phone;
+
+        this.mine.hidden = !node.running;
+        this.kill.hidden = !isOwnProcess;
+        this.start.hidden = node.running || node.phone;
+        this.restart.hidden = !isOwnProcess;
+        this.upgrade.hidden = !isOwnProcess || !this.controls.model.network.can_upgrade || node.has_new_rules;
+    }
+}
+
 export class Nodes {
     constructor(model, controls) {
         this.model = model;
@@ -57,9 +99,8 @@ export class Nodes {
                 html("td", { "data-label": say(title), class: name }),
             ]),
         );
-        const answer = html("output", { class: "answer" });
-        const row = { cells, answer };
-        const buttons = html("td", { class: "acts" }, ...this.acts(node, row), answer);
+        const row = { cells, buttons: new NodeButtons(this.controls, node.name) };
+        const buttons = html("td", { class: "acts" }, ...this.acts(node, row));
         const badge = html("span", { class: `badge ${minerClass(node.name)}`, "aria-hidden": "true" }, mark(node.name));
         row.link = html("a", {}, node.name);
         row.root = html(
@@ -75,29 +116,15 @@ export class Nodes {
 
     acts(node, row) {
         const { name } = node;
-        const button = (action, text, label) => {
-            const made = html("button", { type: "button", "aria-label": label }, text);
-            made.disabled = !this.controls.allowed;
-            made.classList.toggle("cannot", !this.controls.can(action));
+        const { mine, kill, start, restart, upgrade, answer } = row.buttons;
 
-            // People click several times to get several blocks.
-            const send = () => this.controls.send(action, { node: name }, row.answer);
-            if (action === "mine") made.addEventListener("click", send);
-            else onPress(made, send);
-            return made;
-        };
-        row.mine = button("mine", say("nodes.mine"), say("nodes.mine-one", { name }));
-        row.kill = button("kill", say("nodes.kill"), say("nodes.kill-one", { name }));
-        row.start = button("start", say("nodes.start"), say("nodes.start-one", { name }));
-        row.restart = button("restart", say("nodes.restart"), say("nodes.restart-one", { name }));
-        row.upgrade = button("upgrade", say("nodes.upgrade"), say("nodes.upgrade-one", { name }));
         row.limit = html("select", { "aria-label": say("nodes.rate-of", { name }) });
         row.limit.disabled = !this.controls.allowed;
         row.limit.classList.toggle("cannot", !this.controls.can("limit"));
         row.limit.addEventListener("change", () =>
-            this.controls.send("limit", { node: name, rate: value(row.limit.value) }, row.answer),
+            this.controls.send("limit", { node: name, rate: value(row.limit.value) }, answer),
         );
-        return [row.mine, row.limit, row.kill, row.start, row.restart, row.upgrade];
+        return [mine, row.limit, kill, start, restart, upgrade, answer];
     }
 
     update(sorted) {
@@ -130,10 +157,8 @@ export class Nodes {
         setText(cells.mempool, node.running ? String(node.mempool ?? "–") : "–");
         setText(cells.peers, node.running ? String(node.peers ?? "–") : "–");
         setText(cells.hashrate, node.running ? rate(node.limit === null ? 0 : node.hashrate) : "–");
-        row.start.hidden = node.running || node.phone;
-        row.mine.hidden = !node.running;
-        for (const control of [row.kill, row.restart, row.limit]) control.hidden = !node.running || node.phone;
-        row.upgrade.hidden = node.phone || !node.running || !this.model.network.can_upgrade || node.has_new_rules;
+        row.buttons.update(node);
+        row.limit.hidden = !node.running || node.phone;
         this.updateLimit(row, node.limit ?? 0);
     }
 
@@ -156,6 +181,6 @@ export class Nodes {
 
     /** Removes the answers of controls. Call this after a new connection. */
     clear() {
-        for (const row of this.rows.values()) reply(row.answer, "", "");
+        for (const row of this.rows.values()) reply(row.buttons.answer, "", "");
     }
 }

@@ -79,8 +79,10 @@ fn opened() -> Markup {
             div.heading {
                 h2 #opened-title data-say="block.title" {}
                 a #block-link target="_blank" rel="noopener" data-say="block.explorer" {}
+                span #node-buttons {}
                 button #close-block type="button" data-say="page.close" {}
             }
+            div #node-answer {}
             dl #block-facts {}
         }
     }

@@ -2,6 +2,7 @@
 
 import { byId, html, rate, setAttribute, setText, zerosMarked } from "../common/dom.js";
 import { currentVersion, minerName, person, titleWithAmount, whereIs } from "../state/money.js";
+import { NodeButtons } from "../details/nodes.js";
 import { readHeader } from "../common/rawblock.js";
 import { figure, say } from "../common/words.js";
 
@@ -11,17 +12,21 @@ export class Opened {
     /**
      * @param {import("../state/state.js").ViewModel} model
      * @param {import("../page.js").Source} source
+     * @param {import("../details/controls.js").Controls} controls
      * @param {(thing: Thing | null) => void} choose Called when something is opened, and with null when it is closed.
      */
-    constructor(model, source, choose) {
+    constructor(model, source, controls, choose) {
         this.model = model;
         this.source = source;
+        this.controls = controls;
         this.choose = choose;
         this.box = byId("opened");
         /** @type {Thing | null} */
         this.thing = null;
         /** The header of the block. */
         this.header = null;
+        /** Only the card of a node has them. @type {NodeButtons | null} */
+        this.buttons = null;
         this.before = null;
         byId("close-block").addEventListener("click", () => this.close());
         document.addEventListener("keydown", (event) => {
@@ -44,6 +49,7 @@ export class Opened {
         const thing = { kind, id };
         this.thing = thing;
         this.header = null;
+        this.makeButtons(thing);
         this.draw();
         if (this.thing !== thing) return undefined;
         this.box.hidden = false;
@@ -58,6 +64,14 @@ export class Opened {
         return undefined;
     }
 
+    /** @param {Thing} thing */
+    makeButtons({ kind, id }) {
+        const buttons = kind === "node" ? new NodeButtons(this.controls, this.model.name(id)) : null;
+        byId("node-buttons").replaceChildren(...(buttons ? [buttons.kill, buttons.start] : []));
+        byId("node-answer").replaceChildren(buttons?.answer ?? "");
+        this.buttons = buttons;
+    }
+
     /** Writes what is true now. What the page has forgotten closes. */
     draw() {
         if (!this.thing) return;
@@ -70,6 +84,7 @@ export class Opened {
             node: () => this.node(found),
         }[kind]();
         setText(byId("opened-title"), name);
+        this.buttons?.update(found);
         byId("block-facts").replaceChildren(
             ...rows.flatMap(([term, value, name]) => [html("dt", { class: name }, term), html("dd", {}, value)]),
         );
