@@ -151,6 +151,8 @@ struct Session<'a> {
     ask_soon: bool,
     /// Whether its mempool changed since it was asked last.
     has_traffic: bool,
+    /// Whether it dropped a branch since it was asked for its branches.
+    has_dropped_branch: bool,
     lost: bool,
     has_read_earlier_payments: bool,
     last_read_ahead: Instant,
@@ -177,6 +179,7 @@ impl<'a> Session<'a> {
             branches: now,
             ask_soon: false,
             has_traffic: false,
+            has_dropped_branch: false,
             lost: true,
             has_read_earlier_payments: false,
             last_read_ahead: now,
@@ -220,6 +223,7 @@ impl<'a> Session<'a> {
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
+        self.has_dropped_branch |= matches!(event, Event::TipChanged { reorg_depth: 1.., .. });
         match &event {
             Event::BlockConnected { hash, .. } => self.untraced.push_back((PulseKind::Block, hash.to_string())),
             Event::TransactionAccepted { txid, .. } if self.is_crowd_payment(txid) => {}
@@ -269,8 +273,9 @@ impl<'a> Session<'a> {
             self.has_traffic = false;
             self.ask()?;
         }
-        if self.lost || self.branches.elapsed() >= BRANCHES_EVERY.max(self.ask_interval()) {
+        if self.lost || self.has_dropped_branch || self.branches.elapsed() >= BRANCHES_EVERY.max(self.ask_interval()) {
             self.branches = Instant::now();
+            self.has_dropped_branch = false;
             self.ask_for_branches()?;
         }
         if std::mem::take(&mut self.lost) {
@@ -357,16 +362,21 @@ impl<'a> Session<'a> {
     /// Reads the missing blocks of all branches. Blocks below a known tip may be missing too, if the thread that should
     /// have read them failed.
     fn ask_for_branches(&self) -> Result<(), Over> {
+        let mut other_tips = BTreeSet::new();
         for tip in self.client.chain_tips()? {
             let Some((hash, height)) = self.last_to_describe(&tip)? else {
                 continue;
             };
+            if tip.status != ChainTipStatus::Active {
+                other_tips.insert((height, hash));
+            }
+
             let missing = self.observer.hub.with(|model, now_ms| model.first_missing(hash, height, now_ms));
             if let Some(hash) = missing {
                 self.describe(hash)?;
             }
         }
-        Ok(())
+        self.update(|model, _| model.set_other_tips(self.observer.index, &other_tips))
     }
 
     /// The highest complete and valid block of a branch, if it is recent. Above it there may be headers without blocks,

@@ -99,6 +99,9 @@ pub struct NodeView {
     pub pid: Option<u32>,
     pub height: Option<Height>,
     pub tip: Option<BlockHash>,
+    /// The tips of the recent branches that it has beside its active chain. Only real nodes report them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_tips: Vec<BlockHash>,
     pub mempool: u64,
     pub peers: u32,
     /// The maximum hash rate of its miner, 0 while it is paused; null if it does not mine.
@@ -270,6 +273,9 @@ pub struct PaymentView {
     pub size: u32,
     /// The nodes that have it in their mempools.
     pub nodes: Vec<usize>,
+    /// The nodes that removed it for another transaction with the same coin. They remember it until they stop.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_at: Vec<usize>,
     /// The height of its block in the best chain.
     pub height: Option<Height>,
     /// The blocks that contain it, on all branches.

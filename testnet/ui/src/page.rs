@@ -51,6 +51,8 @@ const SCRIPTS: &[(&str, &str)] = &files![
     "state/histories.js" "state/branches.js" "state/sentence.js" "state/money.js"
     // Who waits for which block in a rush hour; the two histories of a double spend.
     "state/rush.js" "state/lanes.js"
+    // Which node's explorer has a block or a payment.
+    "state/explorers.js"
 
     // Blocks, the queue of a rush hour, and a block's content; the text above them, and the buttons.
     "stage/chain.js" "stage/queue.js" "stage/opened.js" "stage/headline.js" "stage/bar.js"

@@ -57,6 +57,9 @@ const UNKNOWN_MINER: &str = "unknown";
 /// While one observer reads a block, the others do not. After this time it is taken to have failed.
 const ASKING_MS: u64 = 2_000;
 
+/// Each event about a node repeats them.
+const MAX_OTHER_TIPS: usize = 30;
+
 /// How long the pages wait for the chain of a restore. A node may not start again.
 const RESTORING_MS: u64 = 5_000;
 
@@ -401,6 +404,14 @@ impl ViewModel {
         let deepest = self.changes.tips.get(&node).map_or(0, |(_, _, depth)| *depth).max(reorg_depth);
         self.changes.tips.insert(node, (hash, height, deepest));
         self.follow_tips();
+    }
+
+    /// Call this with the tips of a node's other branches and their heights. The highest are kept.
+    pub fn set_other_tips(&mut self, node: usize, tips: &BTreeSet<(Height, BlockHash)>) {
+        let recent = tips.iter().rev().filter(|(height, _)| self.tree.is_recent(*height));
+        let hashes = recent.map(|(_, hash)| *hash).take(MAX_OTHER_TIPS).collect();
+
+        self.change_node(node, |view| view.other_tips = hashes);
     }
 
     /// Takes over the state of the 51 % attack.

@@ -64,6 +64,7 @@ impl Payments {
             && let Err(place) = payment.nodes.binary_search(&node)
         {
             payment.nodes.insert(place, node);
+            payment.lost_at.retain(|other| *other != node);
             payment.gone = None;
             self.changed.insert(txid);
         }
@@ -79,6 +80,9 @@ impl Payments {
         let reason = reason.filter(|reason| !matches!(reason, RemovalReason::Confirmed | RemovalReason::Reorg));
         if let Ok(place) = payment.nodes.binary_search(&node) {
             payment.nodes.remove(place);
+            if matches!(reason, Some(RemovalReason::Conflict | RemovalReason::Replaced)) {
+                payment.lost_at.push(node);
+            }
             payment.gone = reason.or(payment.gone);
             self.changed.insert(*txid);
         }
@@ -89,6 +93,11 @@ impl Payments {
         let txids: Vec<Txid> = self.list.iter().map(|payment| payment.txid).collect();
         for txid in txids {
             self.removed(node, &txid, None);
+        }
+
+        for payment in self.list.iter_mut().filter(|payment| payment.lost_at.contains(&node)) {
+            payment.lost_at.retain(|other| *other != node);
+            self.changed.insert(payment.txid);
         }
     }
 

@@ -12,6 +12,7 @@ use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
 use tally_primitives::units::{Amount, Height};
+use tally_rpc::events::RemovalReason;
 use tally_testnet_core::topology::{links, node_name};
 
 use super::tree::Described;
@@ -300,4 +301,30 @@ fn a_restore_reaches_the_pages_as_one_state() {
     let [Event::State(state)] = &events[..] else { panic!("{events:?}") };
     assert_eq!(Vec::from_iter(state.blocks.iter().map(|block| block.hash)), [hash(0)]);
     assert_eq!(state.restored_ms, Some(START_MS));
+}
+
+#[test]
+fn a_node_lists_its_recent_other_tips() {
+    let mut model = model();
+    model.block(&described(200, Some(0), 200, None), START_MS);
+    model.tip(0, hash(200), Height::new(200), 0);
+
+    let tips = [1, 190, 195].map(|height| (Height::new(height.into()), hash(height)));
+    model.set_other_tips(0, &tips.into());
+
+    assert_eq!(model.snapshot(START_MS).nodes[0].other_tips, [hash(195), hash(190)]);
+}
+
+#[test]
+fn a_node_remembers_a_lost_payment_until_killed() {
+    let mut model = model();
+    let txid = Txid::from_bytes([7; 32]);
+    for (node, reason) in [(1, RemovalReason::Expired), (2, RemovalReason::Conflict)] {
+        model.accepted(node, txid, Amount::ZERO, 100, START_MS);
+        model.removed(node, &txid, reason);
+    }
+    assert_eq!(model.snapshot(START_MS).payments[0].lost_at, [2]);
+
+    model.process(2, None, None, None);
+    assert!(model.snapshot(START_MS).payments[0].lost_at.is_empty());
 }

@@ -1,6 +1,7 @@
 // The top of the stage: the sentence, one line below it, and the link to the explorer.
 
 import { byId, html, setAttribute, setText } from "../common/dom.js";
+import { linkToHome } from "../state/explorers.js";
 import { figure, say } from "../common/words.js";
 
 /** These sentences about the network's state add nothing to the headline. */
@@ -74,7 +75,8 @@ export class Headline {
         setText(byId("attack-odds"), attack ? oddsOf(attack) : "");
         setText(byId("invitation"), status || attack || model.isScene ? "" : invitation(model));
 
-        setAttribute(byId("to-explorer"), "href", model.explorer);
-        setAttribute(byId("to-explorer"), "hidden", model.explorer ? null : "");
+        const explorer = linkToHome(model);
+        setAttribute(byId("to-explorer"), "href", explorer);
+        setAttribute(byId("to-explorer"), "hidden", explorer ? null : "");
     }
 }

@@ -2,6 +2,7 @@
 
 import { byId, html, rate, setAttribute, setText, zerosMarked } from "../common/dom.js";
 import { currentVersion, minerName, person, titleWithAmount, whereIs } from "../state/money.js";
+import { linkToBlock, linkToPayment } from "../state/explorers.js";
 import { NodeButtons } from "../details/nodes.js";
 import { readHeader } from "../common/rawblock.js";
 import { figure, say } from "../common/words.js";
@@ -92,12 +93,6 @@ export class Opened {
         setAttribute(byId("block-link"), "href", link);
     }
 
-    /** The address of a page in the explorer of a running node. Simulated nodes have none. */
-    explorer(path) {
-        const { explorer } = this.model;
-        return explorer && `${explorer}${path}`;
-    }
-
     block(block) {
         const rows = [
             [say("block.header"), say("block.header-size")],
@@ -109,11 +104,7 @@ export class Opened {
             ],
             [say("payments.title"), this.payments(block)],
         ];
-        return {
-            name: say("block.number", { height: block.height }),
-            rows,
-            link: block.private ? null : this.explorer(`block/${block.hash}`),
-        };
+        return { name: say("block.number", { height: block.height }), rows, link: linkToBlock(this.model, block) };
     }
 
     /**
@@ -156,7 +147,7 @@ export class Opened {
             ],
             [say("opened.id"), html("span", { class: "hash" }, payment.txid)],
         ];
-        return { name: titleWithAmount(payment), rows, link: this.explorer(`tx/${payment.txid}`) };
+        return { name: titleWithAmount(payment), rows, link: linkToPayment(this.model, payment) };
     }
 
     node(node) {

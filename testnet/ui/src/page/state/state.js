@@ -266,12 +266,6 @@ export class ViewModel {
         return [...this.nodes.values()].filter((node) => node.running);
     }
 
-    /** The address of a node's explorer, with a slash at its end. @returns {string | null} */
-    get explorer() {
-        const node = this.running.find((one) => one.web && one.answers !== false);
-        return node ? `${node.web}/` : null;
-    }
-
     /** The record of the 51 % attack, unless it is over. @returns {Record<string, any> | null} */
     get runningAttack() {
         return this.attack?.phase === "done" ? null : this.attack;
