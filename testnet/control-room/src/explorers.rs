@@ -3,8 +3,10 @@
 //! These pages share their origin with the page that holds the control token, and students change their nodes. So the
 //! proxy trusts no node. It builds each request and each response itself, and copies only the parts that it knows.
 //! It forwards the path, query and `Accept` of `GET` and `HEAD` requests. It blocks a node's scripts, its cookies, and
-//! its redirects to other places. The only script that runs is the room's own copy of [`live`].
+//! its redirects to other places. The only script that runs on its pages is the room's own copy of [`live`].
 
+mod inquiry;
+mod leads;
 mod navigation;
 
 use std::net::SocketAddr;
@@ -29,10 +31,16 @@ use tally_web::live;
 use tally_web::site::SiteUrl;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
+use ureq::RequestBuilder;
+use ureq::typestate::WithoutBody;
 
 use crate::access::{has_token, same_token};
 use crate::hub::Hub;
+use inquiry::{Inquiries, Question};
+use leads::{Leads, WantedPage};
 use navigation::Navigation;
+
+pub use inquiry::nodes_with_page;
 
 const MAX_PAGE_BYTES: u64 = 8 << 20;
 
@@ -101,11 +109,12 @@ struct Proxy {
     audience: Audience,
     requests: Semaphore,
     fetches: Arc<Semaphore>,
+    inquiries: Arc<Inquiries>,
 }
 
 pub fn routes(hub: Arc<Hub>, audience: Audience) -> Router {
     let fetches = Arc::new(Semaphore::new(FETCHES_AT_ONCE));
-    let proxy = Proxy { hub, audience, requests: Semaphore::new(MAX_REQUESTS), fetches };
+    let proxy = Proxy { hub, audience, requests: Semaphore::new(MAX_REQUESTS), fetches, inquiries: Arc::default() };
 
     Router::new()
         .route("/explorer/log-in", post(log_in))
@@ -143,11 +152,17 @@ async fn show_page(
     uri: Uri,
     headers: HeaderMap,
 ) -> Response {
-    proxy.forward(&node, &uri, &headers).await.unwrap_or_else(|failure| failure.response(&node))
+    let Some(page) = page_of(&node, &uri) else { return Failure::UnknownNode.response(&node) };
+    proxy.forward(&node, &page, &headers).await.unwrap_or_else(|failure| failure.response(&node))
+}
+
+fn page_of(node: &str, uri: &Uri) -> Option<WantedPage> {
+    let page = uri.path_and_query()?.as_str().strip_prefix(&path_of(node))?;
+    Some(WantedPage::parse(page.trim_start_matches('/')))
 }
 
 impl Proxy {
-    async fn forward(&self, node: &str, uri: &Uri, headers: &HeaderMap) -> Result<Response, Failure> {
+    async fn forward(&self, node: &str, page: &WantedPage, headers: &HeaderMap) -> Result<Response, Failure> {
         if !self.audience.admits(headers) {
             return Err(Failure::NoToken);
         }
@@ -157,21 +172,21 @@ impl Proxy {
             return Err(Failure::Busy);
         };
 
-        let prefix = path_of(node);
-        let page = uri.path_and_query().and_then(|asked| asked.as_str().strip_prefix(&prefix));
-        let page = page.ok_or(Failure::UnknownNode)?.trim_start_matches('/');
         let request = PageRequest {
-            url: format!("http://{}/{page}", self.address_of(node)?),
-            navigation: Navigation { node: node.to_owned(), nodes: self.nodes_with_explorer(), page: page.to_owned() },
-            prefix,
+            address: self.address_of(node)?,
+            page: page.clone(),
+            navigation: self.navigation(node, page),
+            prefix: path_of(node),
             accept: headers.get(header::ACCEPT).cloned(),
             token: self.audience.token_for_node(),
         };
+        let hub = Arc::clone(&self.hub);
+        let inquiries = Arc::clone(&self.inquiries);
 
         let fetched = tokio::task::spawn_blocking(move || {
             // The turn lasts as long as the thread works, also if the browser disconnects.
             let _turn = turn;
-            request.fetch(TIME_LIMIT)
+            request.respond(|| inquiries.answer(&hub, request.question(), request.token.as_deref()))
         });
         fetched.await.map_err(|error| Failure::Unreadable(error.to_string()))?
     }
@@ -181,8 +196,9 @@ impl Proxy {
         local_explorer(&node)
     }
 
-    fn nodes_with_explorer(&self) -> Vec<String> {
-        self.hub.nodes().into_iter().filter(|node| local_explorer(node).is_ok()).map(|node| node.name).collect()
+    fn navigation(&self, node: &str, page: &WantedPage) -> Navigation {
+        let listed = self.hub.nodes().into_iter().filter(|other| other.name == node || local_explorer(other).is_ok());
+        Navigation { node: node.to_owned(), nodes: listed.map(|other| other.name).collect(), page: page.path.clone() }
     }
 }
 
@@ -192,9 +208,28 @@ fn local_explorer(node: &NodeState) -> Result<SocketAddr, Failure> {
     addresses.web.filter(|web| web.ip().is_loopback()).ok_or(Failure::NoExplorer)
 }
 
+/// The time limit covers the whole response. `token` opens a closed explorer.
+fn request_to_node(url: &str, token: Option<&str>, limit: Duration) -> RequestBuilder<WithoutBody> {
+    let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).max_redirects(0);
+    let request = config.timeout_global(Some(limit)).build().new_agent().get(url);
+
+    match token {
+        Some(token) => request.header(header::AUTHORIZATION, format!("Bearer {token}")),
+        None => request,
+    }
+}
+
+/// The parts of a node's response that the proxy passes on.
+struct NodeResponse {
+    status: StatusCode,
+    headers: HeaderMap,
+    body: Vec<u8>,
+}
+
 /// A node learns nothing else about a request.
 struct PageRequest {
-    url: String,
+    address: SocketAddr,
+    page: WantedPage,
     /// The room adds this to the node's page.
     navigation: Navigation,
     /// The node begins its links with this path. The room's server adds the path of `--public-url` in front.
@@ -204,28 +239,49 @@ struct PageRequest {
 }
 
 impl PageRequest {
-    fn fetch(&self, limit: Duration) -> Result<Response, Failure> {
-        let config = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).max_redirects(0);
-        let agent = config.timeout_global(Some(limit)).build().new_agent();
+    /// The node's page, with the room's links.
+    fn respond(&self, find_leads: impl Fn() -> Leads) -> Result<Response, Failure> {
+        let mut response = self.fetch(&self.page.path_with_version(), TIME_LIMIT)?;
 
-        let mut request = agent.get(&self.url).header("x-forwarded-prefix", &self.prefix);
+        // The node cannot know that other nodes have learnt something.
+        let is_outdated = |shown: &String| *shown != find_leads().version();
+        if response.status == StatusCode::NO_CONTENT && self.page.leads_version.as_ref().is_some_and(is_outdated) {
+            response = self.fetch(&self.page.path, TIME_LIMIT)?;
+        }
+
+        let NodeResponse { status, headers, mut body } = response;
+        if headers[header::CONTENT_TYPE] == HTML {
+            // As text, the page cannot begin with the mark of another encoding, in which it could hide a refresh.
+            let mut page = self.navigation.add_to(&String::from_utf8_lossy(&body));
+            if status == StatusCode::NOT_FOUND || (status == StatusCode::OK && self.page.is_forks()) {
+                page = find_leads().add_to(&page, &self.page.path);
+            }
+            // This comes last, because the room's links repeat a path that the node may have chosen.
+            body = without_refresh(&page).into_bytes();
+        }
+        Ok((status, headers, Body::from(body)).into_response())
+    }
+
+    fn question(&self) -> Question {
+        let node = self.navigation.node.clone();
+        match self.page.is_forks() {
+            true => Question::Forks { node },
+            false => Question::Page { node, path: self.page.path.clone() },
+        }
+    }
+
+    fn fetch(&self, path: &str, limit: Duration) -> Result<NodeResponse, Failure> {
+        let url = format!("http://{}/{path}", self.address);
+        let mut request =
+            request_to_node(&url, self.token.as_deref(), limit).header("x-forwarded-prefix", &self.prefix);
         if let Some(accept) = &self.accept {
             request = request.header(header::ACCEPT, accept);
-        }
-        if let Some(token) = &self.token {
-            request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
         }
 
         let mut answer = request.call()?;
         let headers = self.safe_headers(answer.status(), answer.headers())?;
-        let mut body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
-        if headers[header::CONTENT_TYPE] == HTML {
-            // As text, the page cannot begin with the mark of another encoding, in which it could hide a refresh.
-            let page = self.navigation.add_to(&String::from_utf8_lossy(&body));
-            // This comes last, because the navigation repeats a path that the node may have chosen.
-            body = without_refresh(&page).into_bytes();
-        }
-        Ok((answer.status(), headers, Body::from(body)).into_response())
+        let body = answer.body_mut().with_config().limit(MAX_PAGE_BYTES).read_to_vec()?;
+        Ok(NodeResponse { status: answer.status(), headers, body })
     }
 
     fn safe_headers(&self, status: StatusCode, sent: &HeaderMap) -> Result<HeaderMap, Failure> {
@@ -302,7 +358,12 @@ impl From<ureq::Error> for Failure {
 
 impl Failure {
     fn response(&self, node: &str) -> Response {
-        let (status, reason) = match self {
+        let (status, reason) = self.explain();
+        (status, format!("cannot show the explorer of {node}: {reason}\n")).into_response()
+    }
+
+    fn explain(&self) -> (StatusCode, &str) {
+        match self {
             Failure::NoToken => (
                 StatusCode::UNAUTHORIZED,
                 "it needs a token. Open the address that `testnet up` printed, or start the network with --closed and \
@@ -316,8 +377,7 @@ impl Failure {
             Failure::TooLarge => (StatusCode::BAD_GATEWAY, "the page is too large"),
             Failure::ForeignRedirect => (StatusCode::BAD_GATEWAY, "the node redirects to a page outside its explorer"),
             Failure::Unreadable(reason) => (StatusCode::BAD_GATEWAY, reason.as_str()),
-        };
-        (status, format!("cannot show the explorer of {node}: {reason}\n")).into_response()
+        }
     }
 }
 

@@ -49,4 +49,5 @@ mod scene;
 mod server;
 pub mod visitors;
 
+pub use explorers::nodes_with_page;
 pub use room::{ControlRoom, Opening};

@@ -6,7 +6,7 @@ use super::path_of;
 
 pub struct Navigation {
     pub node: String,
-    /// The nodes whose explorers run.
+    /// This node, and the others whose explorers run.
     pub nodes: Vec<String>,
     /// The path and the query below a node's explorer.
     pub page: String,

@@ -35,11 +35,18 @@ fn a_node_cannot_name_another_machine() {
 #[test]
 fn a_silent_node_times_out() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let url = format!("http://{}/", silent.local_addr().expect("an address"));
+    let address = silent.local_addr().expect("an address");
     let navigation = Navigation { node: "node-1".to_owned(), nodes: Vec::new(), page: String::new() };
-    let request = PageRequest { url, navigation, prefix: path_of("node-1"), accept: None, token: None };
+    let request = PageRequest {
+        address,
+        page: WantedPage::default(),
+        navigation,
+        prefix: path_of("node-1"),
+        accept: None,
+        token: None,
+    };
 
-    assert_eq!(request.fetch(Duration::from_millis(20)).err(), Some(Failure::TooSlow));
+    assert_eq!(request.fetch("", Duration::from_millis(20)).err(), Some(Failure::TooSlow));
 }
 
 #[test]
@@ -71,10 +78,11 @@ async fn the_queue_of_requests_is_bounded() {
         audience: Audience::Visitors { key: "no-key".into() },
         requests: Semaphore::new(1),
         fetches: Arc::new(Semaphore::new(0)),
+        inquiries: Arc::default(),
     };
-    let uri = Uri::from_static("/explorer/node-1/");
+    let page = WantedPage::default();
     let headers = HeaderMap::new();
-    let ask = || Box::pin(proxy.forward("node-1", &uri, &headers));
+    let ask = || Box::pin(proxy.forward("node-1", &page, &headers));
 
     let mut waiting = ask();
     assert!((&mut waiting).now_or_never().is_none());

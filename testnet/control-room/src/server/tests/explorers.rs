@@ -1,10 +1,12 @@
 //! The explorers below the room's address, with a node that answers whatever the test wants.
 
+use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::thread::{self, JoinHandle};
 
 use tally_net::network::{Addresses, NodeState, now_seconds};
-use tally_ui::view_model::ViewModel;
+use tally_primitives::units::Height;
+use tally_ui::view_model::{Report, ViewModel};
 
 use super::*;
 
@@ -13,15 +15,7 @@ const PAGE: &str = "200 OK\r\ncontent-type: text/html; charset=utf-8";
 impl Fixture {
     fn add_node(&self) -> TcpListener {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let web = listener.local_addr().expect("an address");
-        let addresses = Some(Addresses { listen: web, rpc: web, web: Some(web), stratum: None });
-
-        self.controls.hub.with(|model, now_ms| {
-            let network = model.snapshot(now_ms).network;
-            *model =
-                ViewModel::new(Setup { network, names: vec!["node-1".to_owned()], links: vec![], wallets: vec![] });
-        });
-        self.controls.hub.set_nodes(&[NodeState { name: "node-1".to_owned(), pid: Some(1), addresses }]);
+        self.observe(&[node_at(1, &listener)]);
         listener
     }
 
@@ -186,4 +180,201 @@ fn an_open_room_opens_no_explorer() {
     fixture.add_node();
     assert_eq!(fixture.get("/api/state").0, 200);
     assert_eq!(fixture.get("/explorer/node-1/").0, 401);
+}
+
+/// What a mock node answers to a path, or to an RPC method and its first parameter: a status and a body.
+type Answers = Arc<Mutex<BTreeMap<String, (&'static str, String)>>>;
+
+const NOT_FOUND: &str = "404 Not Found";
+const LIVE_PAGE: &str = r#"<header></header><main id="content"><p id="live" data-version="v1"></p></main>"#;
+
+/// A node whose explorer and RPC server answer from a table. Its pages always have the version `v1`.
+struct MockNode {
+    state: NodeState,
+    answers: Answers,
+}
+
+impl MockNode {
+    fn start(number: usize) -> MockNode {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let node = MockNode { state: node_at(number, &listener), answers: Answers::default() };
+
+        let answers = Arc::clone(&node.answers);
+        thread::spawn(move || listener.incoming().flatten().for_each(|stream| MockNode::serve(&stream, &answers)));
+        node
+    }
+
+    fn serve(mut stream: &TcpStream, answers: &Answers) {
+        let mut reader = BufReader::new(stream);
+        let head = Vec::from_iter((&mut reader).lines().map_while(Result::ok).take_while(|line| !line.is_empty()));
+        let length = head.iter().find_map(|line| line.to_lowercase().strip_prefix("content-length: ")?.parse().ok());
+        let mut body = vec![0; length.unwrap_or(0)];
+        reader.read_exact(&mut body).expect("a body");
+
+        let answers = answers.lock().expect("no thread has panicked");
+        let (status, body) = match serde_json::from_slice::<Value>(&body) {
+            Ok(call) => {
+                let mut reply = json!({ "jsonrpc": "2.0", "id": call["id"] });
+                match answers.get(&format!("{} {}", call["method"].as_str().expect("a method"), call["params"][0])) {
+                    Some((_, result)) => reply["result"] = result.parse().expect("JSON"),
+                    None => reply["error"] = json!({ "code": -5, "message": "unknown" }),
+                }
+                ("200 OK", reply.to_string())
+            }
+            Err(_) => match head[0].split(' ').nth(1).expect("a path") {
+                path if path.ends_with("since=v1") => ("204 No Content", String::new()),
+                path => answers.get(path).cloned().unwrap_or((NOT_FOUND, LIVE_PAGE.to_owned())),
+            },
+        };
+
+        let headers = format!("content-type: text/html; charset=utf-8\r\ncontent-length: {}", body.len());
+        // The room reads only the status of another node's page.
+        let _ = write!(stream, "HTTP/1.1 {status}\r\nconnection: close\r\n{headers}\r\n\r\n{body}");
+    }
+
+    fn set(&self, request: &str, body: impl ToString) {
+        self.answers.lock().expect("no thread has panicked").insert(request.to_owned(), ("200 OK", body.to_string()));
+    }
+
+    /// The first branch is the active chain. Each lists its blocks from height 1, and shares none with it.
+    fn has_branches(&self, branches: &[&[u8]]) {
+        let mut tips = Vec::new();
+        for (index, blocks) in branches.iter().enumerate() {
+            let length = if index == 0 { 0 } else { blocks.len() };
+            let status = if index == 0 { "active" } else { "valid-fork" };
+            let hash = block_hash(blocks[blocks.len() - 1]);
+            tips.push(json!({
+                "height": blocks.len(), "hash": hash, "branchlen": length, "connectedlen": length, "status": status
+            }));
+
+            // Any answer but an error says that the node knows a block.
+            for block in *blocks {
+                self.set(&format!("getblockheader \"{}\"", block_hash(*block)), json!({}));
+            }
+        }
+
+        for (height, block) in (1..).zip(branches[0]) {
+            self.set(&format!("getblockhash {height}"), json!(block_hash(*block)));
+        }
+        self.set("getchaintips null", json!(tips));
+        self.set("/forks", LIVE_PAGE);
+    }
+}
+
+fn block_hash(number: u8) -> BlockHash {
+    BlockHash::from_bytes([number; 32])
+}
+
+fn node_at(number: usize, listener: &TcpListener) -> NodeState {
+    let web = listener.local_addr().expect("an address");
+    let addresses = Some(Addresses { listen: web, rpc: web, web: Some(web), stratum: None });
+    NodeState { name: format!("node-{number}"), pid: Some(1), addresses }
+}
+
+impl Fixture {
+    /// The room takes the running ones among these nodes to answer.
+    fn observe(&self, nodes: &[NodeState]) {
+        let hub = &self.controls.hub;
+        let names = nodes.iter().map(|node| node.name.clone()).collect();
+        hub.with(|model, _| *model = ViewModel::new(Setup { names, ..Setup::default() }));
+        hub.set_nodes(nodes);
+
+        let report = Report {
+            height: Height::GENESIS,
+            tip: BlockHash::ZERO,
+            mempool: 0,
+            peers: 0,
+            dialled: Vec::new(),
+            limit: None,
+            hashrate: 0.0,
+            guests: Vec::new(),
+            deployments: BTreeMap::new(),
+        };
+        hub.with(|model, _| (0..nodes.len()).for_each(|index| model.report(index, &report)));
+    }
+
+    fn mock_nodes<const COUNT: usize>(&self) -> [MockNode; COUNT] {
+        let nodes = std::array::from_fn(|index| MockNode::start(index + 1));
+        self.observe(&nodes.each_ref().map(|node| node.state.clone()));
+        nodes
+    }
+
+    /// The text in a page's `main`.
+    fn leads(&self, path: &str) -> String {
+        let (_, page) = self.page(path);
+        let (_, main) = page.split_once("<main").expect("a main part");
+        main.split('<').filter_map(|part| Some(part.split_once('>')?.1)).collect()
+    }
+}
+
+#[test]
+fn forks_lead_to_nodes_that_saw_more() {
+    let fixture = fixture("");
+    let [winner, loser, late_loser, ahead] = fixture.mock_nodes();
+    winner.has_branches(&[&[1, 2, 3]]);
+    loser.has_branches(&[&[1, 2, 3], &[11]]);
+    late_loser.has_branches(&[&[1, 2, 3], &[11, 12]]);
+    ahead.has_branches(&[&[1, 2, 3, 4]]);
+
+    let rest = "seen a fork that this node has not seen.";
+    assert_eq!(fixture.leads("/explorer/node-1/forks"), format!("node-2 and node-3 have {rest}"));
+    assert_eq!(fixture.leads("/explorer/node-2/forks"), format!("node-3 has {rest}"));
+    assert_eq!(fixture.leads("/explorer/node-3/forks"), "");
+}
+
+#[test]
+fn forks_lead_across_a_split() {
+    let fixture = fixture("");
+    let [own, behind, tied, longer] = fixture.mock_nodes();
+    own.has_branches(&[&[1, 2]]);
+    behind.has_branches(&[&[1]]);
+    tied.has_branches(&[&[11, 12]]);
+    longer.has_branches(&[&[11, 12, 13]]);
+
+    let leads = fixture.leads("/explorer/node-1/forks");
+    assert_eq!(leads, "node-3 and node-4 are on a branch that this node has not seen.");
+}
+
+#[test]
+fn not_found_leads_to_nodes_that_have_it() {
+    let fixture = fixture_at("", false, Some("https://stage.example/room/"));
+    let [_, _, holder] = fixture.mock_nodes();
+    holder.set("/tx/ab?coin=1&page=2", "found");
+
+    let (status, page) = fixture.page("/room/explorer/node-1/tx/ab?coin=1&since=v0&page=2");
+    let link = r#"<a href="/room/explorer/node-3/tx/ab?coin=1&amp;page=2">node-3</a> has what you are looking for."#;
+    assert_eq!(status, 404);
+    assert!(page.contains(&format!(r#"<main id="content"><p class="leads panel">{link}</p><p id="live""#)), "{page}");
+    assert_eq!(fixture.leads("/room/explorer/node-1/tx/cd"), "");
+}
+
+#[test]
+fn new_leads_update_an_unchanged_page() {
+    let fixture = fixture("");
+    let [_, other] = fixture.mock_nodes();
+    let (_, page) = fixture.page("/explorer/node-1/block/7");
+    let version = page.split("data-version=\"").nth(1).and_then(|rest| rest.split('"').next()).expect("a version");
+
+    let update = format!("/explorer/node-1/block/7?since={version}");
+    assert_eq!(fixture.page(&update).0, 204);
+
+    other.set("/block/7", "found");
+    fixture.controls.hub.with(|model, _| model.tip(1, block_hash(7), Height::new(7), 0));
+    assert_eq!(fixture.leads(&update), "node-2 has what you are looking for.");
+}
+
+#[test]
+fn a_hanging_node_hides_no_other_lead() {
+    let fixture = fixture("");
+    let hanging = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let holder = MockNode::start(3);
+    holder.set("/block/7", "found");
+    fixture.observe(&[MockNode::start(1).state, node_at(2, &hanging), holder.state]);
+
+    for _reload in 0..2 {
+        assert_eq!(fixture.leads("/explorer/node-1/block/7"), "node-3 has what you are looking for.");
+    }
+
+    hanging.set_nonblocking(true).expect("a listener");
+    assert_eq!(hanging.incoming().map_while(Result::ok).count(), 1, "readers share one inquiry");
 }
