@@ -33,6 +33,9 @@ use tally_web::page::STYLESHEET;
 
 pub const TOKEN_HEADER: &str = "x-tally-token";
 
+/// The name on the room's pages.
+pub(crate) const SITE: &str = "Tallystick testnet";
+
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ControlFile {
     /// The URL, without the token.

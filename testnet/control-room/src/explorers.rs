@@ -8,6 +8,7 @@
 mod inquiry;
 mod leads;
 mod navigation;
+mod outage;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -19,7 +20,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use serde::Deserialize;
 use tally_net::files::Error;
@@ -118,6 +119,7 @@ pub fn routes(hub: Arc<Hub>, audience: Audience) -> Router {
 
     Router::new()
         .route("/explorer/log-in", post(log_in))
+        .route(outage::SCRIPT_PATH, get(outage::script))
         .route("/explorer/{node}", get(show_page))
         .route("/explorer/{node}/", get(show_page))
         .route(&format!("/explorer/{{node}}{}", live::SCRIPT_PATH), get(live::script))
@@ -153,12 +155,29 @@ async fn show_page(
     headers: HeaderMap,
 ) -> Response {
     let Some(page) = page_of(&node, &uri) else { return Failure::UnknownNode.response(&node) };
-    proxy.forward(&node, &page, &headers).await.unwrap_or_else(|failure| failure.response(&node))
+    let failure = match proxy.forward(&node, &page, &headers).await {
+        Ok(response) => return response,
+        Err(failure) => failure,
+    };
+
+    let state = match failure {
+        _ if wants_json(&uri, &headers) => return failure.response(&node),
+        Failure::Stopped => "is not running",
+        Failure::NoAnswer | Failure::TooSlow => "does not answer",
+        _ => return failure.response(&node),
+    };
+    let page = outage::page(&proxy.navigation(&node, &page), state);
+    (failure.explain().0, Html(page)).into_response()
 }
 
 fn page_of(node: &str, uri: &Uri) -> Option<WantedPage> {
     let page = uri.path_and_query()?.as_str().strip_prefix(&path_of(node))?;
     Some(WantedPage::parse(page.trim_start_matches('/')))
+}
+
+fn wants_json(uri: &Uri, headers: &HeaderMap) -> bool {
+    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or_default();
+    uri.path().ends_with(".json") || (accept.contains("application/json") && !accept.contains("text/html"))
 }
 
 impl Proxy {
@@ -340,6 +359,7 @@ enum Failure {
     UnknownNode,
     Stopped,
     NoExplorer,
+    NoAnswer,
     TooSlow,
     TooLarge,
     ForeignRedirect,
@@ -350,6 +370,7 @@ impl From<ureq::Error> for Failure {
     fn from(error: ureq::Error) -> Failure {
         match error {
             ureq::Error::Timeout(_) => Failure::TooSlow,
+            ureq::Error::Io(_) | ureq::Error::ConnectionFailed => Failure::NoAnswer,
             ureq::Error::BodyExceedsLimit(_) => Failure::TooLarge,
             error => Failure::Unreadable(error.to_string()),
         }
@@ -373,6 +394,7 @@ impl Failure {
             Failure::UnknownNode => (StatusCode::NOT_FOUND, "this network has no such node"),
             Failure::Stopped => (StatusCode::SERVICE_UNAVAILABLE, "the node is not running"),
             Failure::NoExplorer => (StatusCode::NOT_FOUND, "the node has no explorer on this machine"),
+            Failure::NoAnswer => (StatusCode::BAD_GATEWAY, "the node does not answer"),
             Failure::TooSlow => (StatusCode::GATEWAY_TIMEOUT, "the node did not answer in time"),
             Failure::TooLarge => (StatusCode::BAD_GATEWAY, "the page is too large"),
             Failure::ForeignRedirect => (StatusCode::BAD_GATEWAY, "the node redirects to a page outside its explorer"),

@@ -39,7 +39,7 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, oneshot};
 use tokio::time::timeout;
 
-use super::access::has_token;
+use super::access::{SITE, has_token};
 use super::controls::{self, Controls};
 use super::explorers::{self, Audience, ForwardedLinks};
 use super::visitors::Visitors;
@@ -574,7 +574,6 @@ const SCRIPTS: [(&str, &str); 2] =
     [("room.js", include_str!("page/room.js")), ("connection.js", include_str!("page/connection.js"))];
 const EMBEDDED: (&str, &str) = ("frame.js", include_str!("page/frame.js"));
 const STYLE: &str = "/room.css";
-const SITE: &str = "Tallystick testnet";
 const LINKS: [Link<'static>; 1] = [Link { href: "/", text: "Control room" }];
 
 pub fn router_assets<S: Clone + Send + Sync + 'static>() -> Router<S> {

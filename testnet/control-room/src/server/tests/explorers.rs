@@ -378,3 +378,19 @@ fn a_hanging_node_hides_no_other_lead() {
     hanging.set_nonblocking(true).expect("a listener");
     assert_eq!(hanging.incoming().map_while(Result::ok).count(), 1, "readers share one inquiry");
 }
+
+#[test]
+fn a_stopped_node_has_a_page_with_links() {
+    let fixture = fixture("");
+    let stopped = NodeState { name: "node-1".to_owned(), pid: None, addresses: None };
+    fixture.observe(&[stopped, MockNode::start(2).state]);
+
+    let (status, page) = fixture.page("/explorer/node-1/block/7");
+    assert_eq!(status, 503);
+    for part in ["<h1>node-1 is not running</h1>", r#"href="/explorer/node-2/block/7""#, r#"href="/""#] {
+        assert!(page.contains(part), "{part} is not in {page}");
+    }
+
+    let refusal = "cannot show the explorer of node-1: the node is not running\n";
+    assert_eq!(fixture.page("/explorer/node-1/block/7.json"), (503, refusal.to_owned()));
+}
