@@ -3,7 +3,7 @@
 use clap::Args as ClapArgs;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
-use tally_control_room::{access, visitors};
+use tally_control_room::{access, nodes_with_page, visitors};
 use tally_net::files::{Error, Layout};
 use tally_net::network::State;
 use tally_net::terminal::print_done;
@@ -26,7 +26,7 @@ It also prints the URL. The variable BROWSER chooses the browser.")]
 pub struct OpenArgs {
     /// What the explorer shows: a height, an id or its start, a person, an address, or mempool
     pub what: Option<String>,
-    /// Open the explorer of this node [default: the first one that runs]
+    /// Open the explorer of this node [default: the first one that has it]
     #[arg(long, value_parser = parse_node)]
     pub node: Option<String>,
     #[command(flatten)]
@@ -55,9 +55,8 @@ pub fn run(args: &OpenArgs) -> Result<(), Error> {
 
 /// The node's own explorer: the one below the control room needs a cookie that only the room's page sets.
 fn explorer_url(layout: &Layout, args: &OpenArgs) -> Result<String, Error> {
-    let name = nodes::running(layout, args.node.as_deref())?.name;
-    let node = State::of_running(layout)?.nodes.into_iter().find(|node| node.name == name);
-    let site = node.and_then(|node| node.reachable()?.web_url()).ok_or_else(|| Error::node_down(&name))?;
+    let mut name = nodes::running(layout, args.node.as_deref())?.name;
+    let nodes = State::of_running(layout)?.nodes;
 
     let page = match args.what.as_deref() {
         None => String::new(),
@@ -67,6 +66,18 @@ fn explorer_url(layout: &Layout, args: &OpenArgs) -> Result<String, Error> {
 
     // Only a closed network has invitations. Their token opens its explorers too.
     let invitation = visitors::invite(layout, "owner", TOKEN_SECONDS).map(|(url, _)| url).unwrap_or_default();
-    let token = invitation.find('#').map_or("", |index| &invitation[index..]);
-    Ok(format!("{site}/{page}{token}"))
+    let fragment = invitation.find('#').map_or("", |index| &invitation[index..]);
+
+    // During a split and after it, only some nodes have a block or a payment.
+    if args.node.is_none()
+        && let [first, ..] = &nodes_with_page(&nodes, &page, fragment.strip_prefix("#token="))[..]
+        && *first != name
+    {
+        say(&format!("note: {name} did not find it, so this uses {first}"));
+        name.clone_from(first);
+    }
+
+    let node = nodes.iter().find(|node| node.name == name);
+    let site = node.and_then(|node| node.reachable()?.web_url()).ok_or_else(|| Error::node_down(&name))?;
+    Ok(format!("{site}/{page}{fragment}"))
 }
