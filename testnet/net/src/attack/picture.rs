@@ -22,15 +22,17 @@ pub(super) fn draw_race(now: &AttackState, colours: Colours, columns: usize) -> 
     let shares = format!("hash rate: honest {}  attacker {}", share(1.0 - now.terms.share), share(now.terms.share));
     lines.extend([format!("{}{}", " ".repeat(root(now).len()), shares.trim_end()), String::new()]);
 
-    lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
+    if let Some(coins) = &now.coins {
+        lines.extend(draw_coins(now, coins, has_won));
+        lines.push(String::new());
+    }
     lines.push(format!("  Bob, the merchant     {}", merchant(now)));
     lines.push(format!("  Alice, the attacker   {}", attacker(now)));
     if has_won == Some(true) {
         lines.push(format!("{:24}and her coin back; her blocks pay * ×{}", "", now.attacker_blocks));
     }
 
-    let legend = legend_of(&lines);
-    lines.extend([String::new(), colours.faint(&legend)]);
+    lines.extend([String::new(), legend_of(&lines, colours)]);
     lines
 }
 
@@ -62,6 +64,7 @@ pub(super) fn draw_last_screen(now: &AttackState, verdict: &Verdict, colours: Co
     let mut lines = draw_chains(now, &both, colours, columns);
     lines.push(String::new());
     lines.extend(now.coins.iter().flat_map(|coins| draw_coins(now, coins, has_won)));
+    lines.extend([legend_of(&lines, colours), String::new()]);
     lines.extend(draw_bill(&verdict.bill));
 
     let result =
@@ -152,18 +155,18 @@ const LEGEND: [(char, &str); 7] = [
     ('●', "unspent coin"),
     ('○', "spent coin"),
     ('◌', "unconfirmed"),
-    ('✗', "dropped"),
+    ('✗', "dropped or lost"),
     ('*', "block reward"),
 ];
 
 /// Explains the signs that these lines have.
-fn legend_of(lines: &[String]) -> String {
+fn legend_of(lines: &[String], colours: Colours) -> String {
     let used = LEGEND.iter().filter(|(sign, _)| lines.iter().any(|line| line.contains(*sign)));
     let entries: Vec<String> = used.map(|(sign, meaning)| format!("{sign} {meaning}")).collect();
-    format!("  {}", entries.join("   "))
+    colours.faint(&format!("  {}", entries.join("   ")))
 }
 
-/// The bill, and an empty line.
+/// The bill, what work can and cannot do, and an empty line.
 fn draw_bill(bill: &Bill) -> Vec<String> {
     let miners = LocalizedMessage::plain("bill.miners").to_string();
     let items = [("Alice", &bill.alice), ("Bob", &bill.bob), (miners.as_str(), &bill.honest_miners)];
@@ -172,7 +175,7 @@ fn draw_bill(bill: &Bill) -> Vec<String> {
     let mut lines = vec![LocalizedMessage::plain("bill.title").to_string()];
     lines.extend(items.map(|(who, item)| format!("  {who:<13}  {:>width$}   {}", with_sign(item.net), item.reason)));
     lines.extend(bill.remarks.iter().map(LocalizedMessage::to_string));
-    lines.extend([LESSON.to_owned(), String::new()]);
+    lines.extend([RULE.to_owned(), LESSON.to_owned(), String::new()]);
     lines
 }
 
@@ -186,10 +189,12 @@ fn with_sign(notches: i64) -> String {
     }
 }
 
+const RULE: &str = "Every node follows the chain with the most work, no matter who mined it.";
+
 const LESSON: &str = "Work can undo a payment, but never forge one: that needs the owner's key.";
 
 /// One coin with two arrows.
-fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [String; 4] {
+fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [String; 3] {
     let (payment, conflict) = match has_won {
         Some(true) => (CoinState::Lost, CoinState::Unspent),
         Some(false) => (CoinState::Unspent, CoinState::Lost),
@@ -208,7 +213,6 @@ fn draw_coins(now: &AttackState, coins: &Coins, has_won: Option<bool>) -> [Strin
         format!("  ┌──{}, {inputs} of Alice, spent twice", coin(CoinState::Spent, &coins.spent)),
         arrow('├', payment, format!("{} to Bob{change}", coin(payment, &coins.price)), now.payment),
         arrow('└', conflict, format!("{} back to Alice", back.join(" ")), now.conflict),
-        String::new(),
     ]
 }
 

@@ -176,12 +176,14 @@ fn the_last_screen_ends_with_the_verdict() {
   ┌──○ 100, one coin of Alice, spent twice
   ├╌►✗ 50 to Bob, ✗ 50 change           0101010101…010101
   └─►● 50 ● 50 back to Alice            0000000000…000000
+  ■ block   ● unspent coin   ○ spent coin   ✗ dropped or lost
 
 Compared with mining openly and paying Bob:
   Alice           +50   took back her payment
   Bob             -50   shipped the goods for nothing
   honest miners  -150   lost 3 block rewards
 Alice had 1.5 times the hardware of all others, and risked 4 block rewards.
+Every node follows the chain with the most work, no matter who mined it.
 Work can undo a payment, but never forge one: that needs the owner's key.
 
 DOUBLE SPEND: Bob has shipped the goods, and Alice has her coin back.
@@ -201,7 +203,8 @@ fn the_end_shows_who_has_the_coin() {
         "└─►● 50 ● 50 back to Alice",
         "has shipped the goods, and the payment is gone",
         "* ×3",
-        "■ block   ● unspent coin   ○ spent coin   ✗ dropped   * block reward",
+        "■ block   ● unspent coin   ○ spent coin   ✗ dropped or lost   * block reward",
+        "Every node follows the chain with the most work",
         "never forge one",
     ] {
         assert!(won.contains(part), "{part}:\n{won}");
@@ -218,7 +221,7 @@ fn the_end_shows_who_has_the_coin() {
 fn the_end_shows_the_bill() {
     let bill = |replaced| {
         let lines = ended(replaced).into_iter().skip_while(|line| !line.starts_with("Compared"));
-        lines.take_while(|line| !line.starts_with("Work")).collect::<Vec<_>>()
+        lines.take_while(|line| !line.starts_with("Every node")).collect::<Vec<_>>()
     };
     assert_eq!(
         bill(Some(2)),
