@@ -534,6 +534,7 @@ class Clocks(TypedDict):
     ahead_seconds: int
     behind_seconds: int
     steps: list[ClockStep]
+    side_blocks: dict[str, int]
 
 
 class Ban(TypedDict):

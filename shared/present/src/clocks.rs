@@ -9,27 +9,37 @@
 //! On a public network they agree.
 //!
 //! ```
-//! use tally_present::clocks::{BlockTime, Clocks, MachineTime, NodeDate};
+//! use tally_present::clocks::{BlockTime, Clocks, MachineTime, NodeDate, Step};
+//! use tally_primitives::units::Height;
 //!
 //! let mut clocks = Clocks::at(MachineTime(10_000));
 //! clocks.ahead_seconds = 300;
-//! clocks.behind_seconds = 4_000;
-//!
 //! assert_eq!(clocks.age(NodeDate(10_295)).to_string(), "5 s ago");
-//! assert_eq!(clocks.block_age(BlockTime(6_295)).to_string(), "5 s ago");
+//!
+//! let block = Step { height: Height::new(7), time: BlockTime(6_000), arrived: MachineTime(9_995) };
+//! clocks.add_arrival(block);
+//! assert_eq!(clocks.block_age(block.height, block.time, None).to_string(), "5 s ago");
 //! ```
 
 use core::fmt::{self, Display, Formatter};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 
 use crate::human::duration;
 
-/// How far [`Clocks::date_of_block`] may be off. Miners' times are never exact, and not every block can have a step.
-const TOLERANCE_SECONDS: u32 = 30;
+/// How early [`Clocks::date_of_block`] may be. Times are whole seconds, and a block takes a moment to arrive.
+const TOLERANCE_SECONDS: u32 = 2;
 
+/// Beyond this number, the step that changes least is removed.
 const MAX_STEPS: usize = 500;
+
+/// This many of the newest steps are never removed, because the ages of new blocks show every second.
+const EXACT_STEPS: usize = 50;
+
+const MAX_SIDE_BLOCKS: usize = 250;
 
 /// From this difference on, a block's time needs an explanation.
 const NOTED_SECONDS: u32 = 120;
@@ -57,6 +67,9 @@ pub struct Clocks {
     pub behind_seconds: u32,
     /// Where block time and the machine's clock have moved apart, by height. Below the first step they agree.
     pub steps: Vec<Step>,
+    /// When the newest blocks outside the active chain arrived. The steps do not apply to them.
+    #[serde(default)]
+    pub side_blocks: BTreeMap<BlockHash, MachineTime>,
 }
 
 /// From `height` on, a block with this `time` arrived at the machine's time `arrived`.
@@ -77,7 +90,7 @@ pub struct Age {
 impl Clocks {
     /// Three clocks that agree.
     pub const fn at(now: MachineTime) -> Clocks {
-        Clocks { now, ahead_seconds: 0, behind_seconds: 0, steps: Vec::new() }
+        Clocks { now, ahead_seconds: 0, behind_seconds: 0, steps: Vec::new(), side_blocks: BTreeMap::new() }
     }
 
     fn date(&self) -> NodeDate {
@@ -89,16 +102,16 @@ impl Clocks {
         Age { seconds: i64::from(self.date().0) - i64::from(date.0) }
     }
 
-    /// The time that has really passed. A block's date may be a little too late, so this is never ahead.
-    pub fn time_since(&self, time: MachineTime) -> Age {
-        Age { seconds: self.now.0.saturating_sub(time.0).into() }
-    }
+    /// The time that has really passed since a block arrived. Every view shows this age. A block of the active chain
+    /// needs no `hash`.
+    pub fn block_age(&self, height: Height, time: BlockTime, hash: Option<&BlockHash>) -> Age {
+        let arrived = self.date_of_any_block(height, time, hash);
 
-    /// The age of a block, without the pauses between it and the tip.
-    pub fn block_age(&self, time: BlockTime) -> Age {
-        // Miners with other programs use the wall clock, so their blocks need no correction.
-        let corrected = NodeDate(time.0.saturating_add(self.behind_seconds));
-        self.age(if corrected <= self.date() { corrected } else { NodeDate(time.0) })
+        // Only a local testnet has steps. On other networks, miners follow a date that `setclockahead` has moved.
+        if self.steps.is_empty() && arrived > self.now {
+            return self.age(NodeDate(time.0));
+        }
+        Age { seconds: i64::from(self.now.0) - i64::from(arrived.0) }
     }
 
     /// A remark to print after a block's time, if that is far from the machine's clock.
@@ -118,7 +131,7 @@ impl Clocks {
         MachineTime(date.0.saturating_sub(self.ahead_seconds))
     }
 
-    /// When a block arrived, by the machine's clock. This is the date of its payments.
+    /// When a block of the active chain arrived, by the machine's clock. This is the date of its payments.
     pub fn date_of_block(&self, height: Height, time: BlockTime) -> MachineTime {
         let (below, above) = self.steps.split_at(self.steps.partition_point(|step| step.height <= height));
         let seconds = i64::from(time.0) + below.last().map_or(0, Step::offset);
@@ -127,18 +140,35 @@ impl Clocks {
         above.first().map_or(date, |next| date.min(next.arrived))
     }
 
+    /// When a block arrived that may be outside the active chain.
+    pub fn date_of_any_block(&self, height: Height, time: BlockTime, hash: Option<&BlockHash>) -> MachineTime {
+        let side_date = hash.and_then(|hash| self.side_blocks.get(hash).copied());
+        side_date.unwrap_or_else(|| self.date_of_block(height, time))
+    }
+
+    /// Notes when a block outside the active chain arrived. The oldest such block may have to make room.
+    pub fn add_side_block(&mut self, hash: BlockHash, arrived: MachineTime) {
+        if self.side_blocks.len() >= MAX_SIDE_BLOCKS
+            && let Some((&oldest, _)) = self.side_blocks.iter().min_by_key(|(_, arrived)| **arrived)
+        {
+            self.side_blocks.remove(&oldest);
+        }
+        self.side_blocks.insert(hash, arrived);
+    }
+
     /// Notes the arrival of a new tip. Returns whether the steps have changed.
     pub fn add_arrival(&mut self, arrival: Step) -> bool {
         // Higher steps are those of a branch that was left.
         let count = self.steps.len();
         self.steps.retain(|step| step.height < arrival.height);
-        if self.date_of_block(arrival.height, arrival.time).0.abs_diff(arrival.arrived.0) <= TOLERANCE_SECONDS {
+        let expected = self.date_of_block(arrival.height, arrival.time);
+        if arrival.arrived.0.checked_sub(expected.0).is_some_and(|delay| delay <= TOLERANCE_SECONDS) {
             return self.steps.len() < count;
         }
 
         if self.steps.len() >= MAX_STEPS {
             let change = |index: &usize| self.steps[*index].offset().abs_diff(self.steps[index - 1].offset());
-            let smallest = (1..self.steps.len()).min_by_key(change).unwrap_or_default();
+            let smallest = (1..self.steps.len() - EXACT_STEPS).min_by_key(change).unwrap_or_default();
             self.steps.remove(smallest);
         }
         self.steps.push(arrival);
@@ -158,9 +188,9 @@ impl Age {
         self.seconds
     }
 
-    /// For a column of ages: without `ago`, and `0 s` for a time ahead.
+    /// For a column of ages: without `ago`.
     pub fn short(self) -> String {
-        duration(self.seconds.max(0).unsigned_abs())
+        u64::try_from(self.seconds).map_or_else(|_| self.to_string(), duration)
     }
 }
 

@@ -210,7 +210,7 @@ methods! {
         Read "subscribe" [required("topics")] "WebSocket only: events of `blocks`, `transactions`, `peers`."
         Read "unsubscribe" [] "WebSocket only: no more events."
         Read "getclockbehind" [] "Seconds by which the times of the newest blocks are behind the node's date. The clock of a local testnet stands still while no blocks come; on other networks this is 0."
-        Read "getclocks" [] "The machine's time (`now`), how far the node's date is ahead of it, and how far block time is behind that date. On a local testnet, `steps` say when blocks arrived: from `height` on, add `arrived` less `time` to a block's time."
+        Read "getclocks" [] "The machine's time (`now`), how far the node's date is ahead of it, and how far block time is behind that date. On a local testnet, `steps` say when blocks arrived: from `height` on, add `arrived` less `time` to a block's time. `side_blocks` has the arrivals outside the active chain."
         Read "uptime" [] "Seconds since the node started."
     }
 }

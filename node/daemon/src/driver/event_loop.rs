@@ -108,10 +108,6 @@ impl EventLoop {
         node.set_wall_clock(now, clock::date_ahead_millis());
 
         clock::set_blocks_behind(node.clock_behind_seconds());
-        if let Some(dates) = &mut self.block_dates {
-            dates.follow(node.chain());
-        }
-
         self.publisher.publish_clock(node.chain().clock());
         self.warnings.check(node, now);
         now
@@ -140,6 +136,9 @@ impl EventLoop {
     fn pump(&mut self) -> Result<bool, Failure> {
         // This comes before any relay, so that no peer records an earlier time.
         self.core.record_arrivals();
+        if let Some(dates) = &mut self.block_dates {
+            dates.follow(self.core.node.chain());
+        }
 
         if let Some(disagreement) = self.core.node.chain().verifier().take_disagreement() {
             tracing::error!("{disagreement}");

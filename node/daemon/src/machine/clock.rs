@@ -10,7 +10,7 @@ use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tally_node_core::input::WallClock;
-use tally_present::clocks::{Clocks, MachineTime, Step};
+use tally_present::clocks::{Clocks, MachineTime};
 use tally_primitives::sync::lock;
 use tally_primitives::units::Timestamp;
 use tally_process::system::steady_clock;
@@ -25,7 +25,8 @@ static AHEAD_MILLIS: AtomicU64 = AtomicU64::new(0);
 
 static BLOCKS_BEHIND_SECONDS: AtomicU32 = AtomicU32::new(0);
 
-static STEPS: Mutex<Vec<Step>> = Mutex::new(Vec::new());
+/// Only its steps and side blocks count.
+static BLOCK_DATES: Mutex<Clocks> = Mutex::new(Clocks::at(MachineTime(0)));
 
 /// The current time, for timeouts.
 pub fn now() -> Timestamp {
@@ -49,15 +50,16 @@ pub fn set_ahead(seconds: u32) -> u64 {
 
 /// All clocks at this moment, for ages and for the dates of blocks.
 pub fn clocks() -> Clocks {
-    let mut clocks = Clocks::at(MachineTime(unix_seconds()));
+    let mut clocks = lock(&BLOCK_DATES).clone();
+    clocks.now = MachineTime(unix_seconds());
     clocks.ahead_seconds = u32::try_from(AHEAD_MILLIS.load(Ordering::Relaxed) / 1_000).unwrap_or(u32::MAX);
     clocks.behind_seconds = BLOCKS_BEHIND_SECONDS.load(Ordering::Relaxed);
-    clocks.steps.clone_from(&lock(&STEPS));
     clocks
 }
 
-pub fn set_steps(steps: Vec<Step>) {
-    *lock(&STEPS) = steps;
+/// Keeps the steps and the side blocks of these clocks.
+pub fn set_block_dates(clocks: Clocks) {
+    *lock(&BLOCK_DATES) = clocks;
 }
 
 pub fn set_blocks_behind(seconds: u32) {

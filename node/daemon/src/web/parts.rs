@@ -326,10 +326,11 @@ pub(super) fn grouped(number: u64) -> String {
     text
 }
 
-pub(super) fn time(seconds: u32) -> Markup {
+/// The time in a block's header, and the block's age.
+pub(super) fn time(height: Height, seconds: u32, hash: &BlockHash) -> Markup {
     html! {
         time datetime=(date::iso(seconds)) { (utc(seconds)) }
-        " " span.faint { "(" (block_age(seconds)) ")" }
+        " " span.faint { "(" (block_age(height, seconds, Some(hash))) ")" }
         @if let Some(note) = clock::clocks().note_on_block_time() {
             br; span.faint { (note) }
         }
@@ -338,11 +339,10 @@ pub(super) fn time(seconds: u32) -> Markup {
 
 /// When a transaction was confirmed. On a local testnet, that is not the time in its block's header.
 pub(super) fn confirmation_time(height: Height, seconds: u32) -> Markup {
-    let clocks = clock::clocks();
-    let arrived = clocks.date_of_block(height, BlockTime(seconds));
+    let arrived = clock::clocks().date_of_block(height, BlockTime(seconds));
     html! {
         time datetime=(date::iso(arrived.0)) { (utc(arrived.0)) }
-        " " span.faint { "(" (age(clocks.time_since(arrived))) ")" }
+        " " span.faint { "(" (block_age(height, seconds, None)) ")" }
     }
 }
 
@@ -353,20 +353,14 @@ pub(super) fn time_cell(seconds: u32) -> Markup {
     html! { td.time title=(utc(clocks.on_machine(date).0)) { (age(clocks.age(date))) } }
 }
 
-/// The same for the time in a block's header.
-pub(super) fn block_time_cell(seconds: u32) -> Markup {
-    html! { td.time title=(utc(seconds)) { (block_age(seconds)) } }
-}
-
-/// The same for the confirmation of a transaction.
+/// A table cell with the age of a block of the active chain. The title has the date of its arrival.
 pub(super) fn confirmation_time_cell(height: Height, seconds: u32) -> Markup {
-    let clocks = clock::clocks();
-    let arrived = clocks.date_of_block(height, BlockTime(seconds));
-    html! { td.time title=(utc(arrived.0)) { (age(clocks.time_since(arrived))) } }
+    let arrived = clock::clocks().date_of_block(height, BlockTime(seconds));
+    html! { td.time title=(utc(arrived.0)) { (block_age(height, seconds, None)) } }
 }
 
-pub(super) fn block_age(seconds: u32) -> Markup {
-    age(clock::clocks().block_age(BlockTime(seconds)))
+pub(super) fn block_age(height: Height, seconds: u32, hash: Option<&BlockHash>) -> Markup {
+    age(clock::clocks().block_age(height, BlockTime(seconds), hash))
 }
 
 /// The page's script goes on counting from these seconds.

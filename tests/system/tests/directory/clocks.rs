@@ -1,6 +1,7 @@
 //! Dates and ages while the machine's clock, the nodes' date and block time are hours apart.
 
-use std::fs;
+use std::time::Duration;
+use std::{fs, thread};
 
 use serde_json::Value;
 use tally_benches::aged::{self, NIGHT_SECONDS};
@@ -70,4 +71,46 @@ fn blocks_on_demand_mislead_nobody() {
 
     shell.must("testnet mine");
     assert_age(&shell.json("wallet history")[0], 0);
+}
+
+/// The age in seconds that `tally show` gives a block. The block's page must agree.
+fn age_of_block(shell: &Shell, node: usize, hash: &Value) -> u32 {
+    let hash = hash.as_str().unwrap();
+    let status = shell.json("testnet status");
+    let url = format!("{}/block/{hash}", status["nodes"][node - 1]["web"].as_str().unwrap());
+    let on_page = || {
+        let page = ureq::get(&url).call().unwrap().body_mut().read_to_string().unwrap();
+        page.split("data-age=\"").nth(1).unwrap().split('"').next().unwrap().parse::<u32>().unwrap()
+    };
+
+    let before = on_page();
+    let text = shell.must(&format!("show {hash} --node {node}")).text;
+    let age = text.split(" s ago").next().unwrap().rsplit(' ').next().unwrap().parse().unwrap();
+    assert!((before..=on_page()).contains(&age), "the page said {before} s:\n{text}");
+    age
+}
+
+#[test]
+fn blocks_keep_their_ages_through_a_reorg() {
+    const PAUSE: u32 = 12;
+    const TOLERANCE: u32 = 2;
+
+    let shell = Shell::new();
+    shell.must("testnet up -d --nodes 2 --seed 7");
+    shell.must("testnet partition 1");
+    let dropped = shell.json("testnet mine 1")["hash"].clone();
+    thread::sleep(Duration::from_secs(PAUSE.into()));
+
+    let start = now_seconds();
+    let first = shell.json("testnet mine 2")["hash"].clone();
+    let last = shell.json("testnet mine 2 --blocks 30")["hash"].clone();
+    shell.must("testnet heal");
+    eventually("node-1 follows node-2", || shell.json("show tip --node 1")["hash"] == last);
+
+    for node in [1, 2] {
+        for hash in [&first, &last] {
+            assert!(age_of_block(&shell, node, hash) <= now_seconds() - start + TOLERANCE, "{hash} on node {node}");
+        }
+    }
+    assert!(age_of_block(&shell, 1, &dropped) >= PAUSE);
 }

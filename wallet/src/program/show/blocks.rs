@@ -83,7 +83,8 @@ pub fn overview(source: &Source) -> Result<Shown> {
             json!({ "height": header.height, "hash": hash, "time": header.time, "miner": miner, "nTx": header.n_tx }),
         );
         let miner = miner.map(|miner| miner.to_string()).unwrap_or_default();
-        rows.push([header.height.to_string(), clocks.block_age(BlockTime(header.time)).short(), miner, summary]);
+        let age = clocks.block_age(header.height, BlockTime(header.time), Some(&hash));
+        rows.push([header.height.to_string(), age.short(), miner, summary]);
         next = header.previousblockhash;
     }
 
@@ -149,8 +150,8 @@ fn describe_header(source: &Source, header: &HeaderInfo) -> Vec<String> {
     lines.push(format!("{:15}the hash of all its transactions", ""));
 
     let clocks = source.clocks();
-    let age = clocks.block_age(BlockTime(header.time)).short();
-    lines.push(format!("  time         {} UTC, {age} ago", date::utc(header.time)));
+    let age = clocks.block_age(header.height, BlockTime(header.time), Some(&header.hash));
+    lines.push(format!("  time         {} UTC, {age}", date::utc(header.time)));
     lines.extend(clocks.note_on_block_time().map(|note| format!("{:15}{note}", "")));
 
     if header.previousblockhash.is_some() {

@@ -367,7 +367,7 @@ impl BlockPage {
                     dt { "Previous" } dd { @if let Some(previous) = &header.previousblockhash { (parts::whole_block(previous)) } @else { "none: this is the genesis block" } }
                     dt { "Merkle root" } dd.hash { (header.merkleroot) }
                     dt { "Difficulty" } dd { (format!("{:.3}", header.difficulty)) ", bits " code { (header.bits) } }
-                    dt { "Time" } dd { (parts::time(header.time)) }
+                    dt { "Time" } dd { (parts::time(header.height, header.time, &header.hash)) }
                     dt { "Median time" } dd { (parts::utc(header.mediantime)) }
                     dt { "Version" } dd { code { (header.version_hex) } }
                     dt { "Work up to here" } dd { (large_number(header.chainwork.to_f64(), 1)) " hashes" }

@@ -246,7 +246,7 @@ impl HomePage {
 
         html! {
             p.faint.lead {
-                @if state.height > Height::GENESIS { "Last block: " (parts::block_age(state.time)) ". " }
+                @if state.height > Height::GENESIS { "Last block: " (parts::block_age(state.height, state.time, None)) ". " }
                 (chain::legend())
             }
             @if !state.in_step {
@@ -283,7 +283,7 @@ impl HomePage {
                 tr {
                     td.number { (parts::block_at(block.height)) }
                     td { (parts::block(&block.hash)) }
-                    (parts::block_time_cell(block.time))
+                    (parts::confirmation_time_cell(block.height, block.time))
                     td.number { (parts::grouped(block.payments as u64)) }
                     td.number { (parts::grouped(block.size as u64)) }
                     td {
