@@ -18,3 +18,4 @@ mod screens;
 mod stage;
 mod tabs;
 mod tales;
+mod views;
