@@ -83,6 +83,40 @@ impl FindError {
     }
 }
 
+/// Why the node that the user has named cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NodeError {
+    /// The network has no node of this name.
+    #[error("this network has no {name}; its nodes are {}", all.join(", "))]
+    Unknown {
+        /// As the user has typed it, but with `node-` before a number.
+        name: String,
+        /// The names of all nodes, running or not.
+        all: Vec<String>,
+    },
+    /// The network runs, but this node does not.
+    #[error("{0} is down")]
+    Down(String),
+    /// No network runs.
+    #[error(transparent)]
+    Testnet(#[from] FindError),
+}
+
+impl NodeError {
+    /// What to do, unless the error says that itself.
+    pub fn hint(&self) -> Option<String> {
+        let NodeError::Down(name) = self else { return None };
+        Some(format!("start it with `testnet start {name}`"))
+    }
+}
+
+/// The name of the node that a user means by `3`, `node3` or `node-3`. Any other text stays as it is.
+pub fn node_name(typed: &str) -> String {
+    let number = typed.strip_prefix("node").unwrap_or(typed);
+    let is_number = !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit());
+    if is_number { format!("node-{number}") } else { typed.to_owned() }
+}
+
 /// Finds the local testnet, running or not: by the option, else by the variable, else in this directory and its parents.
 pub fn find(option: Option<&Path>) -> Result<LocalTestnet, FindError> {
     let dir = find_directory(option).ok_or(FindError::Nowhere)?;
@@ -255,6 +289,21 @@ impl LocalTestnet {
         if nodes.is_empty() { Err(FindError::NodesDown) } else { Ok(nodes) }
     }
 
+    /// The running node that a user means by this [name or number](node_name).
+    pub fn node_named(&self, typed: &str) -> Result<LocalNode, NodeError> {
+        let name = node_name(typed);
+        let running = match self.nodes() {
+            Err(FindError::NodesDown) => Vec::new(),
+            running => running?,
+        };
+        if let Some(node) = running.into_iter().find(|node| node.name == name) {
+            return Ok(node);
+        }
+
+        let all = Vec::from_iter((1..=self.node_count().unwrap_or_default()).map(|number| format!("node-{number}")));
+        Err(if all.contains(&name) { NodeError::Down(name) } else { NodeError::Unknown { name, all } })
+    }
+
     /// Which chain it holds now.
     pub fn chain(&self) -> Option<Chain> {
         Chain::in_directory(&self.dir)
@@ -264,10 +313,10 @@ impl LocalTestnet {
     pub fn node_count(&self) -> Option<usize> {
         #[derive(Deserialize)]
         struct Settings {
-            nodes: usize,
+            nodes: u8,
         }
 
-        read_json(&self.dir.join(SETTINGS_FILE)).map(|settings: Settings| settings.nodes)
+        read_json(&self.dir.join(SETTINGS_FILE)).map(|settings: Settings| settings.nodes.into())
     }
 
     /// Its running node with the lowest number.

@@ -58,3 +58,25 @@ fn only_running_nodes_are_listed_in_order() {
     let urls: Vec<String> = testnet.nodes().unwrap().into_iter().map(|node| node.rpc).collect();
     assert_eq!(urls[usize::from(cfg!(windows))..], ["http://127.0.0.1:2", "http://127.0.0.1:10"]);
 }
+
+#[test]
+fn a_named_node_is_running_down_or_unknown() {
+    let root = tempfile::tempdir().unwrap();
+    let testnet = make(root.path());
+    fs::write(root.path().join(SETTINGS_FILE), r#"{"nodes":2}"#).unwrap();
+    assert_eq!(testnet.node_named("2"), Err(FindError::Stopped(root.path().to_owned()).into()));
+
+    let lock = File::open(root.path().join(LOCK_FILE)).unwrap();
+    lock.lock().unwrap();
+    assert_eq!(testnet.node_named("2"), Err(NodeError::Down("node-2".to_owned())));
+
+    let file = format!(r#"{{"pid":{},"listen":"127.0.0.1:1","rpc":"127.0.0.1:2"}}"#, std::process::id());
+    fs::create_dir(root.path().join("node-2")).unwrap();
+    fs::write(root.path().join("node-2/node.json"), file).unwrap();
+    for typed in ["2", "node2", "node-2"] {
+        assert_eq!(testnet.node_named(typed).unwrap().rpc, "http://127.0.0.1:2");
+    }
+
+    let unknown = testnet.node_named("3").unwrap_err();
+    assert_eq!(unknown.to_string(), "this network has no node-3; its nodes are node-1, node-2");
+}

@@ -454,8 +454,7 @@ fn parse_person(text: &str) -> Result<String, String> {
 
 /// Reads a node's name, `node-2`, or only its number.
 fn parse_node(text: &str) -> Result<String, String> {
-    let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    Ok(if is_number { format!("node-{text}") } else { text.to_owned() })
+    Ok(tally_local::testnet::node_name(text))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Which node a command means.
 
-use tally_local::testnet::{self, LocalNode};
+use tally_local::testnet::{self, LocalNode, NodeError};
 use tally_net::files::{Error, Layout};
 use tally_net::network::Settings;
 use tally_process::lines::say;
@@ -16,7 +16,7 @@ pub fn require(names: &[String], node: &str) -> Result<(), Error> {
     if names.iter().any(|name| name == node) {
         return Ok(());
     }
-    Err(Error::bad(format!("this network has no {node}; its nodes are {}", names.join(", "))))
+    Err(Error::bad(NodeError::Unknown { name: node.to_owned(), all: names.to_vec() }.to_string()))
 }
 
 /// The named node, or else the first one that runs.
@@ -25,8 +25,10 @@ pub fn running(layout: &Layout, named: Option<&str>) -> Result<LocalNode, Error>
     let wanted = named.unwrap_or(FIRST);
     require(&names(layout)?, wanted)?;
 
-    let nodes = testnet::find(Some(layout.dir())).and_then(|testnet| testnet.nodes()).unwrap_or_default();
-    let found = nodes.into_iter().find(|node| named.is_none() || node.name == wanted);
+    let found = testnet::find(Some(layout.dir())).ok().and_then(|testnet| match named {
+        Some(name) => testnet.node_named(name).ok(),
+        None => testnet.first_node().ok(),
+    });
     let node = found.ok_or_else(|| Error::node_down(wanted))?;
     if node.name != wanted {
         say(&format!("note: {wanted} is down, so this uses {}", node.name));
