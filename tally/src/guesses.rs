@@ -183,7 +183,7 @@ impl<'a> Typed<'a> {
 fn count_harmless(line: &[&str]) -> usize {
     match line {
         ["--json" | "--no-qr" | "--help" | "-h", rest @ ..] => 1 + count_harmless(rest),
-        ["-w" | "--wallet" | "--dir" | "--network" | "--rpc" | "--cookie" | "--limit", _, rest @ ..]
+        ["-w" | "--wallet" | "--dir" | "--node" | "--network" | "--rpc" | "--cookie" | "--limit", _, rest @ ..]
         | ["--data-dir" | "--config" | "--url", _, rest @ ..] => 2 + count_harmless(rest),
         _ => 0,
     }

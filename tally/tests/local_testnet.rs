@@ -99,6 +99,35 @@ fn all_programs_find_it_from_a_subdirectory() {
 }
 
 #[test]
+fn the_wallet_names_a_node_as_rpc_does() {
+    let root = directory_below_no_testnet();
+    let shell = Shell::at(root.path());
+    shell.check("wallet --node 1 balance", 5, "there is no local testnet");
+
+    let up = shell.up();
+    shell.check("wallet --node 1 balance", 0, STAND_IN);
+    shell.check("wallet -w bob send alice 5000 --node node-1", 3, "spendable");
+    shell.check("wallet --node 1 balance --rpc 1", 2, "leave out --rpc");
+    shell.check("wallet --node 1 balance --network devnet", 2, "this wallet uses the network devnet");
+
+    let commands = ["wallet balance", "testnet rpc getblockcount"];
+    for command in commands {
+        shell.check(&format!("{command} --node 2"), 2, "this network has no node-2; its nodes are node-1");
+    }
+    shell.check("testnet kill 1", 0, "");
+    for command in commands {
+        shell.check(
+            &format!("{command} --node 1"),
+            5,
+            "node-1 is down\nhint: start it with `tally testnet start node-1`",
+        );
+    }
+
+    drop(up);
+    shell.check("wallet --node 1 balance", 5, "the local testnet is not running");
+}
+
+#[test]
 fn a_payment_without_a_network_names_it() {
     let root = directory_below_no_testnet();
     let text = Shell::at(root.path()).check("wallet send bob 12.5", 2, "`tally testnet up` starts");

@@ -42,7 +42,7 @@ impl OnlineWallet {
 
     /// A failure is only an event: the owner has asked for something else.
     pub fn close_expiring_channels(&mut self, snapshot: &Snapshot, orders: OrderHandling) {
-        if orders != OrderHandling::Resend {
+        if orders != OrderHandling::Resend || self.nodes.is_pinned() {
             return;
         }
 

@@ -7,7 +7,7 @@ use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 use tally_local::own_node::OwnNode;
-use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet};
+use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet, NodeError};
 use tally_present::names::{self, Name, Names};
 use tally_present::owners::Owners;
 use tally_primitives::address::{Address, AddressError};
@@ -55,6 +55,14 @@ pub enum ContextError {
     ProxyWithoutLight,
     #[error("--rpc-user needs a password: set {RPC_PASSWORD_VARIABLE}, or give --rpc-password-file FILE")]
     NoPassword,
+    #[error("--node names a node of the local testnet: leave out --rpc, --light and their options, such as --cookie")]
+    NodeWithConnection,
+    #[error(
+        "--node is for the local testnet, but this wallet uses the network {network}: name its node with --rpc URL"
+    )]
+    NodeOfOtherNetwork { network: String },
+    #[error(transparent)]
+    Node(#[from] NodeError),
     #[error(transparent)]
     Testnet(#[from] FindError),
     #[error(transparent)]
@@ -74,6 +82,8 @@ pub struct Context {
     pub is_background: bool,
     /// Says whose wallet this is, if the program has chosen it.
     pub note_on_opening: Option<String>,
+    /// The value of `--node`: the only node of the wallet's local testnet that the command asks.
+    pub(super) node: Option<String>,
     has_typed_urls: bool,
     network: Option<String>,
     /// The settings beside the wallet, but with the nodes of the command line if it names any.
@@ -97,6 +107,11 @@ impl Context {
         global: Global,
         notices: &Notices,
     ) -> Result<Context, ProgramError> {
+        // The parser sees no conflict between an option before the subcommand and one after it.
+        if global.node.is_some() && global.has_connection_options() {
+            return Err(ContextError::NodeWithConnection.into());
+        }
+
         let is_named = wallet_named(&global).is_some();
         let typed = typed_nodes(&global, &config.rpc)?;
         if !typed.is_empty() {
@@ -120,9 +135,12 @@ impl Context {
         if network.as_deref().is_some_and(testnet::is_local) {
             let found = testnet::find(None).map_err(ContextError::from)?;
             network = Some(found.network_file().display().to_string());
+        } else if global.node.is_some() && network.is_none() && config.network.is_none() {
+            let found = testnet::find(None).map_err(|error| ContextError::Node(error.into()))?;
+            network = Some(found.network_file().display().to_string());
         }
 
-        Ok(Context {
+        let context = Context {
             wallet,
             is_named,
             name: global.wallet,
@@ -131,15 +149,19 @@ impl Context {
             json: global.json,
             is_background: global.background,
             note_on_opening: None,
+            node: global.node,
             has_typed_urls: !global.rpc.is_empty(),
             network,
             config,
-        })
+        };
+        // Nobody should type a passphrase for a node that does not run.
+        context.pinned_node()?;
+        Ok(context)
     }
 
-    /// How an advised command begins. It must mean this wallet also later, and in another terminal.
+    /// How an advised command begins. It must mean this wallet and its `--node` also later, and in another terminal.
     pub fn command(&self) -> String {
-        command_with(self.name.as_deref())
+        command_with(self.name.as_deref(), self.node.as_deref())
     }
 
     /// The network of the command line, else of the settings, else the one that `recorded` names.
@@ -186,7 +208,7 @@ impl Context {
         config.proxy = config.proxy.or_else(|| self.config.proxy.clone());
         let passphrase = self.passphrase.clone();
         let Context { json, is_background, .. } = *self;
-        Ok(Context {
+        let mut other = Context {
             wallet: wallet.to_owned(),
             is_named: true,
             name: if is_same { self.name.clone() } else { Some(wallet.to_owned()) },
@@ -195,10 +217,17 @@ impl Context {
             json,
             is_background,
             note_on_opening: None,
+            node: None,
             has_typed_urls: is_same && self.has_typed_urls,
             network,
             config,
-        })
+        };
+
+        // `--node` holds for all wallets of its testnet.
+        if self.testnet().zip(other.testnet()).is_some_and(|(own, other)| is_same_file(own.dir(), other.dir())) {
+            other.node = self.node.clone();
+        }
+        Ok(other)
     }
 
     /// The settings to write beside a new wallet.
@@ -377,6 +406,10 @@ impl Context {
 
     /// The nodes of the network, or its peers in light mode. Connects to nobody yet.
     pub fn nodes(&self, params: &Params) -> Result<Nodes, ContextError> {
+        if let Some(node) = self.pinned_node()? {
+            let endpoint = endpoint(&RpcEntry::of_local(node), params, &self.notices)?;
+            return Ok(Nodes::Rpc(Box::new(RpcNodes::pinned(endpoint, params, self.events()))));
+        }
         if !self.config.light.is_empty() {
             let Config { light, seed, proxy, .. } = self.config.clone();
             let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone(), self.events());
@@ -386,6 +419,16 @@ impl Context {
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
         let endpoints = entries.iter().map(|entry| endpoint(entry, params, &self.notices)).collect::<Result<_, _>>()?;
         Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), note_new_certificate))))
+    }
+
+    /// The node of `--node`, at its current port.
+    fn pinned_node(&self) -> Result<Option<LocalNode>, ContextError> {
+        let Some(typed) = &self.node else { return Ok(None) };
+        let Some(testnet) = self.testnet() else {
+            let network = self.network.clone().or(self.config.network.clone()).unwrap_or_default();
+            return Err(ContextError::NodeOfOtherNetwork { network });
+        };
+        Ok(Some(testnet.node_named(typed)?))
     }
 
     /// This machine's own node if it runs, else the nodes of the wallet's local testnet.
@@ -437,11 +480,13 @@ pub(super) fn default_wallet() -> Result<PathBuf, ContextError> {
 /// How a command for this wallet begins. The default wallet needs no name.
 pub fn command_for(wallet: &Path) -> String {
     let is_default = default_wallet().is_ok_and(|default| is_same_file(&default, wallet));
-    command_with((!is_default).then_some(wallet))
+    command_with((!is_default).then_some(wallet), None)
 }
 
-pub(super) fn command_with(name: Option<&Path>) -> String {
-    name.map_or_else(|| "wallet".to_owned(), |name| format!("wallet --wallet {}", shell::word(name)))
+pub(super) fn command_with(name: Option<&Path>, node: Option<&str>) -> String {
+    let wallet = name.map(|name| format!(" --wallet {}", shell::word(name))).unwrap_or_default();
+    let node = node.map(|node| format!(" --node {}", shell::word(node))).unwrap_or_default();
+    format!("wallet{wallet}{node}")
 }
 
 /// `~/.tallystick`.

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::error::ContextKind;
-use tally_local::testnet::{self, LocalTestnet, elsewhere};
+use tally_local::testnet::{self, LocalTestnet, NodeError, elsewhere};
 use tally_present::names::Name;
 use tally_primitives::parsing::printable::one_line;
 use tally_process::arguments;
@@ -70,7 +70,7 @@ fn accepts_stand_in(command: &Command, global: &Global) -> bool {
         matches!(command, Command::Create(_) | Command::Restore(_) | Command::Passphrase(_) | Command::Sweep(_));
     let needs_no_wallet =
         matches!(command, Command::Broadcast(_) | Command::VerifyMessage(_) | Command::Completions { .. });
-    !needs_own_wallet && !needs_no_wallet && global.wallet.is_none() && !names_a_node(global)
+    !needs_own_wallet && !needs_no_wallet && global.wallet.is_none() && !global.has_connection_options()
 }
 
 fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
@@ -89,12 +89,6 @@ fn stand_in(command: &Command, global: &Global) -> Option<PathBuf> {
     testnet::wallet_of(STAND_IN).filter(|_| global.network.as_deref().is_none_or(is_local))
 }
 
-fn names_a_node(global: &Global) -> bool {
-    let has_address = !global.rpc.is_empty() || !global.light.is_empty() || !global.seed.is_empty();
-    let has_file = !global.cookie.is_empty() || global.token_file.is_some() || global.certificate.is_some();
-    has_address || has_file || global.rpc_user.is_some() || global.proxy.is_some()
-}
-
 /// A hint that knows the local testnet, if that helps with this error. `words` is the command line.
 pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
     match error {
@@ -103,6 +97,7 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
             let command = command.unwrap_or_else(|| with_file(wallet, words));
             Some(format!("if you trust this wallet and its settings, give its path: `{command}`"))
         }
+        ProgramError::Context(ContextError::Node(error)) => error.hint(),
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
         ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
         ProgramError::UnknownName { name, testnet: Some(testnet), .. } => Some(for_new_person(testnet, name)),
@@ -126,7 +121,9 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
 /// If no testnet runs here: the same command line for each of the user's testnets that runs elsewhere.
 pub fn other_testnets(error: &ProgramError, words: &[OsString]) -> Option<String> {
     let recipient = match error {
-        ProgramError::Context(ContextError::Testnet(error)) if error.is_not_running() => {
+        ProgramError::Context(ContextError::Testnet(error) | ContextError::Node(NodeError::Testnet(error)))
+            if error.is_not_running() =>
+        {
             return elsewhere::hint_with_variable("wallet");
         }
         ProgramError::UnknownName { name, testnet: None, .. } | ProgramError::NoNames { name, .. } => {

@@ -50,7 +50,7 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Args, CommandFactory};
-use tally_local::testnet::LocalTestnet;
+use tally_local::testnet::{LocalTestnet, NodeError};
 use tally_present::names::Name;
 use tally_present::payment_request::UriError;
 use tally_primitives::address::{Address, AddressError};
@@ -105,7 +105,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return wrong_usage(&error, &words),
     };
-    let typed = context::command_with(context::wallet_named(&arguments.global));
+    let typed = context::command_with(context::wallet_named(&arguments.global), arguments.global.node.as_deref());
     let context = match local::context_for(&arguments.command, arguments.global, &Notices::default()) {
         Ok(context) => context,
         Err(error) => return fail(&error, &typed, &words),
@@ -140,14 +140,14 @@ pub fn run(arguments: Arguments, notices: &Notices) -> Result<Printed> {
     args::run_command(&context, arguments.command)
 }
 
-/// Adds the options of this command line that say how to open the wallet and how to reach its network.
+/// Adds the other options of this command line that say how to open the wallet and how to reach its network.
 fn with_typed_options(command: &str, words: &[OsString]) -> String {
     let global = Global::augment_args(clap::Command::new("wallet"));
     let with_values = global.get_arguments().filter(|option| option.get_action().takes_values());
 
     let mut command = command.to_owned();
     let mut words = words.to_vec();
-    for name in with_values.filter_map(Arg::get_long).filter(|name| *name != "wallet") {
+    for name in with_values.filter_map(Arg::get_long).filter(|name| !["wallet", "node"].contains(name)) {
         while let Some(value) = shell::take_option(&mut words, &format!("--{name}")) {
             command.push_str(&format!(" --{name} {}", shell::word(value)));
         }
@@ -359,6 +359,7 @@ impl ProgramError {
         match self {
             ProgramError::Wallet(error) => exit_code_of(error),
             ProgramError::Wait { .. } => Code::NotConfirmed,
+            ProgramError::Context(ContextError::Node(NodeError::Down(_) | NodeError::Testnet(_))) => Code::Unreachable,
             ProgramError::Context(_)
             | ProgramError::Config(
                 ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },

@@ -19,6 +19,10 @@ pub struct Global {
     /// else alice]
     #[arg(short, long, global = true, value_name = "FILE", env = "TALLY_WALLET", hide_env_values = true)]
     pub wallet: Option<PathBuf>,
+    /// Ask only this node of the local testnet, such as 3 or node-3. The wallet does not send it the earlier payments
+    /// that it lacks
+    #[arg(long, global = true, value_name = "NODE")]
+    pub node: Option<String>,
     /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
     /// settings (FILE.toml), else this machine's]
     #[arg(long, global = true, value_name = "URL")]
@@ -63,6 +67,15 @@ pub struct Global {
     /// Print JSON, with all amounts in notches
     #[arg(long, global = true)]
     pub json: bool,
+}
+
+impl Global {
+    /// Whether an option says where a node or peer is, or how to log in there.
+    pub(super) fn has_connection_options(&self) -> bool {
+        let has_address = !self.rpc.is_empty() || !self.light.is_empty() || !self.seed.is_empty();
+        let has_file = !self.cookie.is_empty() || self.token_file.is_some() || self.certificate.is_some();
+        has_address || has_file || self.rpc_user.is_some() || self.proxy.is_some()
+    }
 }
 
 /// The fee and consent options of the commands that pay.

@@ -127,6 +127,11 @@ impl Nodes {
         }
     }
 
+    /// See [`RpcNodes::pinned`].
+    pub(crate) fn is_pinned(&self) -> bool {
+        matches!(self, Nodes::Rpc(nodes) if nodes.is_pinned)
+    }
+
     pub fn count(&self) -> usize {
         match self {
             Nodes::Rpc(nodes) => nodes.nodes.len(),
@@ -334,6 +339,7 @@ pub struct RpcNodes {
     is_compared: bool,
     /// See [`RpcNodes::with_one`].
     is_bound: bool,
+    is_pinned: bool,
     fetched: Fetched,
     events: EventSink,
 }
@@ -389,9 +395,16 @@ impl RpcNodes {
             genesis: params.genesis_hash(),
             is_compared: false,
             is_bound: false,
+            is_pinned: false,
             fetched: Fetched::default(),
             events,
         }
+    }
+
+    /// The node of a local testnet that the owner has named for one command. It may be on the other side of a split.
+    /// So a sync only observes it: the wallet sends it nothing unasked, and does not remember its chain.
+    pub(crate) fn pinned(endpoint: Endpoint, params: &Params, events: EventSink) -> RpcNodes {
+        RpcNodes { is_pinned: true, ..RpcNodes::new(vec![endpoint], params, events, |_| ()) }
     }
 
     /// Runs `work` with a single node. If that fails, everything begins again with the next one: two nodes may have different mempools, and half an answer

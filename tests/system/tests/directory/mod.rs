@@ -13,5 +13,6 @@ mod restore;
 mod rewards;
 mod sequences;
 mod shell;
+mod split_wallets;
 mod stories;
 mod trust;

@@ -42,7 +42,7 @@ pub fn read_details(wallet: &mut Wallet, synced: &SyncedState, nodes: &mut Nodes
             Err(_) => break,
         }
     }
-    wallet.save_cache(&synced.snapshot);
+    wallet.save_cache(nodes, &synced.snapshot);
 }
 
 /// Empty if the recipients are not known.

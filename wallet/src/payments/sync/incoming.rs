@@ -3,6 +3,9 @@
 //! An unconfirmed payment is reported as lost if another transaction spends one of its coins and pays the wallet less.
 //! That needs a node. A payment whose unconfirmed parent is replaced only disappears. A reorg that confirms the payer's
 //! fee bump is not a loss, but only light mode and a node that had the old block can tell.
+//!
+//! In a split of the local testnet, a payment that only the other side has is not lost yet. So a pinned node, which may
+//! be on that side, can only add payments to watch, and report the losses that it has seen itself.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -26,7 +29,7 @@ use crate::payments::lookup::{ForeignHistory, lock_of, successor_of};
 use crate::payments::notes::pass_on_notes;
 use crate::payments::{SyncedState, Wallet};
 use crate::policies::UnixTime;
-use crate::sources::Nodes;
+use crate::sources::{Nodes, search_testnet};
 
 /// How long the wallet waits for a replacement of a payment that is gone: nodes keep a payment for two weeks.
 const NOTED_SECONDS: u32 = 14 * 24 * 60 * 60;
@@ -51,6 +54,7 @@ pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &mut SyncedState, nod
         state: wallet.file.state(),
         chain: &wallet.chain,
         params: &wallet.params,
+        wallet,
         book: synced.book(),
         snapshot: &synced.snapshot,
         nodes,
@@ -71,6 +75,7 @@ struct Incoming<'a> {
     state: &'a State,
     chain: &'a ChainData,
     params: &'a Params,
+    wallet: &'a Wallet,
     book: &'a Book,
     snapshot: &'a Snapshot,
     nodes: &'a mut Nodes,
@@ -85,6 +90,9 @@ impl Incoming<'_> {
         vanished.retain(|old| {
             !self.snapshot.is_behind && old.height > self.snapshot.gap_until && !self.is_reported(&old.txid)
         });
+        if self.nodes.is_pinned() {
+            vanished.retain(|old| !looks_like_reward(self.params, old) && !self.may_be_across_split(&old.txid));
+        }
         if vanished.is_empty() {
             return;
         }
@@ -131,7 +139,7 @@ impl Incoming<'_> {
     /// A lost payment may come back, itself or as its fee bump.
     fn report_returned(&mut self) {
         let Incoming { state, chain, book, snapshot, .. } = *self;
-        if state.ended.is_empty() {
+        if state.ended.is_empty() || self.nodes.is_pinned() {
             return;
         }
 
@@ -167,11 +175,10 @@ impl Incoming<'_> {
             if self.nodes.light_client().is_some() { 0 } else { MAX_WATCHED.saturating_sub(state.noted.len()) };
 
         let records = snapshot.waiting.iter().chain(recent_records(&chain.ledger, snapshot));
-        for Record { txid, height, .. } in
-            records.filter(|record| !record.is_ours() && !state.noted.contains_key(&record.txid))
-        {
+        for record in records.filter(|record| !record.is_ours() && !state.noted.contains_key(&record.txid)) {
+            let txid = &record.txid;
             let has_note = has_note(state, txid);
-            let is_watched = room > 0 && height.is_none() && book.order_with(txid).is_none();
+            let is_watched = room > 0 && !self.is_kept_by_ledger(record) && book.order_with(txid).is_none();
             room -= usize::from(is_watched);
 
             if (has_note || is_watched)
@@ -183,14 +190,20 @@ impl Incoming<'_> {
         }
     }
 
+    /// The ledger notices if a confirmed payment leaves the chain. But it does not keep the blocks of a pinned node.
+    fn is_kept_by_ledger(&self, record: &Record) -> bool {
+        // Neither a reward nor the coins of the genesis block can be double-spent.
+        let is_payment = record.fee > Amount::ZERO;
+        record.height.is_some() && !(self.nodes.is_pinned() && is_payment)
+    }
+
     fn follow_watched(&mut self) {
         let Incoming { state, chain, snapshot, .. } = *self;
         for (txid, old) in &state.noted {
             let record = snapshot.waiting.iter().chain(chain.ledger.records()).find(|found| found.txid == *txid);
             let is_over = match record {
                 Some(record) if has_note(state, txid) => Place::at(record.height, snapshot.height) == Place::Final,
-                // The ledger notices if a confirmed payment leaves the chain.
-                Some(record) => record.height.is_some(),
+                Some(record) => self.is_kept_by_ledger(record),
                 None => self.follow_absent(old) || old.time.0.saturating_add(NOTED_SECONDS) < UnixTime::now().0,
             };
             if is_over {
@@ -207,6 +220,10 @@ impl Incoming<'_> {
         }
 
         let txid = old.transaction.txid();
+        if !self.is_reported(&txid) && self.may_be_across_split(&txid) {
+            return false;
+        }
+
         if let Some(new) = successor_of(self.chain, self.nodes, &old.transaction, &self.snapshot.waiting) {
             self.report_double_spend(old, &new);
             self.changes.merge(pass_on_notes(self.state, &self.chain.addresses, &old.transaction, &new));
@@ -228,6 +245,18 @@ impl Incoming<'_> {
 
         // A note waits for a later replacement.
         !has_note(self.state, &txid)
+    }
+
+    /// Whether the node has never had this payment, and another node of the local testnet may still have it.
+    fn may_be_across_split(&mut self, txid: &Txid) -> bool {
+        let Some(testnet) = &self.wallet.testnet else { return false };
+        // A light wallet asks no node about its transactions.
+        if self.nodes.light_client().is_some() || self.nodes.lost_transaction(txid).is_some() {
+            return false;
+        }
+
+        self.nodes.is_pinned()
+            || search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid])).found.contains(txid)
     }
 
     /// Warns once about a payment that has lost against `winner`, unless the payer has only raised the fee.

@@ -67,7 +67,7 @@ impl SyncOptions<'_> {
 /// What a sync does about the orders. Each includes the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OrderHandling {
-    /// Finds out their statuses, as a dry run does.
+    /// Finds out their statuses, as a dry run does. With a pinned node, no sync does more.
     Observe,
     /// Reports and stores what has changed. A cancellation stops here, so that it does not send the payment first.
     Report,
@@ -82,7 +82,7 @@ impl Wallet {
             nodes.fetching_once(|nodes| catch_up(self, nodes, options)).inspect_err(|_| self.report_unanswered())?;
 
         self.file.remember(&synced.snapshot.changes);
-        self.save_cache(&synced.snapshot);
+        self.save_cache(nodes, &synced.snapshot);
         Ok(synced)
     }
 
@@ -99,7 +99,7 @@ impl Wallet {
         } else {
             self.file.update_locked(&lock, changes)?;
         }
-        self.save_cache(&synced.snapshot);
+        self.save_cache(nodes, &synced.snapshot);
         Ok(LockedState::new(synced, Some(lock)))
     }
 
@@ -125,7 +125,7 @@ fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) ->
         return catch_up(wallet, nodes, options);
     }
 
-    if options.orders != OrderHandling::Observe {
+    if options.orders != OrderHandling::Observe && !nodes.is_pinned() {
         // 2. Work out the new book, what to send again and what to report.
         let update = OrderUpdate::plan(wallet, &synced, &Refusals::new(), options)?;
 
@@ -184,6 +184,9 @@ fn commit(
 fn complete_snapshot(wallet: &mut Wallet, nodes: &mut Nodes, synced: &mut SyncedState, options: SyncOptions<'_>) {
     // The payments that the node lacks keep their coins.
     synced.snapshot.promised = synced.review().reserved();
+    if nodes.is_pinned() {
+        reserve_expected(synced);
+    }
 
     let changes = follow_incoming(wallet, synced, nodes);
     let snapshot = &mut synced.snapshot;
@@ -206,6 +209,19 @@ fn complete_snapshot(wallet: &mut Wallet, nodes: &mut Nodes, synced: &mut Synced
     }
     if !options.is_background {
         report_incoming(wallet, &mut synced.snapshot.changes);
+    }
+}
+
+/// A payment that seems blocked or paused at a pinned node may go well on the other side of a split, so it keeps its
+/// coins too.
+fn reserve_expected(synced: &mut SyncedState) {
+    let book = synced.book();
+    let expected = book.attempts().filter(|attempt| attempt.is_expected() && !attempt.is_withdrawn);
+    let absent = expected.map(|attempt| attempt.txid).filter(|txid| !synced.view().has(txid));
+    let coins = Vec::from_iter(absent.flat_map(|txid| book.graph().inputs(&txid).map(move |coin| (coin, txid))));
+
+    for (coin, txid) in coins {
+        synced.snapshot.promised.entry(coin).or_insert(txid);
     }
 }
 

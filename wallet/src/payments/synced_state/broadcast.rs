@@ -252,6 +252,16 @@ impl LockedState {
         Ok(refusals)
     }
 
+    /// Sends one unsent attempt again, for an owner who asks for that. The sync has not if the node is pinned.
+    pub(crate) fn resend_attempt(&mut self, online: &mut OnlineWallet, txid: Txid) -> Result<()> {
+        if !self.review().to_send().contains(&txid) {
+            return Ok(());
+        }
+
+        let mut refusals = self.resend(&mut online.wallet, &mut online.nodes, &[txid])?;
+        refusals.remove(&txid).map_or(Ok(()), |refusal| Err(refusal.into()))
+    }
+
     /// An event for each attempt that a node has accepted: alone, or in a package with its child.
     fn describe_resent(&self, txids: &[Txid], refusals: &Refusals) -> Vec<PaymentEvent> {
         let alone = txids.iter().copied().filter(|txid| !refusals.contains_key(txid));

@@ -70,7 +70,12 @@ impl Wallet {
     }
 
     /// An unwritten cache only costs time, so this never fails.
-    pub(super) fn save_cache(&mut self, snapshot: &Snapshot) {
+    pub(super) fn save_cache(&mut self, nodes: &Nodes, snapshot: &Snapshot) {
+        // The next sync would take the way back to the wallet's usual node for a reorg.
+        if nodes.is_pinned() {
+            return;
+        }
+
         // If two processes wrote at the same time, both results would be lost.
         let Ok(_lock) = self.file.try_lock() else { return };
 

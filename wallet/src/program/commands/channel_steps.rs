@@ -46,10 +46,14 @@ pub(super) fn end(context: &Context, options: &EndChannel, side: Side) -> Result
 }
 
 impl<'a> Channel<'a> {
-    /// Sends the first transaction again, if `channel open` would still accept the time lock.
+    /// Sends the first transaction again, if `channel open` would still accept the time lock. A look with `--node` must
+    /// not carry it across a split.
     fn send_opening(&mut self) -> Result<()> {
         let Some(funding) = &self.file.state.funding else { return Ok(()) };
         let online = self.wallet.online()?;
+        if online.nodes.is_pinned() {
+            return Ok(());
+        }
 
         match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
             Err(ProgramError::Contract(ContractError::TooShort { .. })) => {

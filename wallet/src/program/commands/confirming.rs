@@ -25,12 +25,24 @@ use crate::program::{Code, Context, ProgramError};
 use crate::sources::Scope;
 
 /// Prints an order that needs no new transaction.
-pub(super) fn report_earlier(session: Session<'_>, receipt: &Receipt, args: WaitArgs) -> Result<Printed, ProgramError> {
+pub(super) fn report_earlier(
+    mut session: Session<'_>,
+    receipt: &Receipt,
+    args: WaitArgs,
+) -> Result<Printed, ProgramError> {
     if receipt.pays_otherwise {
         return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
     }
 
-    let sent = Sent::before(&session.synced, receipt);
+    let mut receipt = receipt.clone();
+    if session.online.nodes.is_pinned() && receipt.status == Status::Unsent && !session.consent.dry_run {
+        session.synced.resend_attempt(&mut session.online, receipt.txid)?;
+        if session.synced.view().has(&receipt.txid) {
+            receipt.status = Status::Pending;
+        }
+    }
+
+    let sent = Sent::before(&session.synced, &receipt);
     Ok(report(session, sent, args))
 }
 

@@ -11,7 +11,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::parsing::text::BYTE_ORDER_MARK;
 use tally_primitives::units::{Amount, Height};
 
-use super::{Printed, look, to_json};
+use super::{Printed, look, to_json, unsent_note};
 use crate::ledger::{Entry, Net, Snapshot, sum};
 use crate::payments::history::{
     Labels, find_payers, find_rewards, memo_of, needs_details, read_details, recipients_of,
@@ -98,10 +98,10 @@ pub(crate) fn show_history(context: &Context, options: &HistoryArgs) -> Result<P
         })
         .collect();
 
-    Ok(Printed::new(context, &shown, render_history(&shown)))
+    Ok(Printed::new(context, &shown, render_history(context, &shown)))
 }
 
-fn render_history(shown: &[Labelled<'_>]) -> String {
+fn render_history(context: &Context, shown: &[Labelled<'_>]) -> String {
     // Payers, recipients and rewards share one column, because 80 columns have no room for another one.
     let has_payers = shown.iter().any(|shown| shown.from.is_some());
     let has_recipients = shown.iter().any(|shown| !shown.to.is_empty());
@@ -123,7 +123,7 @@ fn render_history(shown: &[Labelled<'_>]) -> String {
             entry.txid.to_string(),
             if *is_reward { "(reward)".to_owned() } else { from.clone().unwrap_or_else(|| few(to, 2)) },
             text_or(label, ""),
-            if entry.is_unsent { "not sent yet; the wallet tries again".to_owned() } else { text_or(&entry.ended, "") },
+            if entry.is_unsent { unsent_note(context).to_owned() } else { text_or(&entry.ended, "") },
         ]
     };
     let heading = [

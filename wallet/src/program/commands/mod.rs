@@ -158,6 +158,11 @@ fn to_json(report: &impl Serialize) -> String {
     printable::json(serde_json::to_string(report).expect("every report has a form in JSON"))
 }
 
+/// What a list says about a payment that the node lacks. With `--node`, the wallet does not send it again.
+fn unsent_note(context: &Context) -> &'static str {
+    if context.node.is_some() { "not at this node" } else { "not sent yet; the wallet tries again" }
+}
+
 /// Opens the wallet and finds out what happened to it.
 fn look(context: &Context, scope: Scope) -> Result<(OnlineWallet, SyncedState)> {
     let mut online = context.online()?;

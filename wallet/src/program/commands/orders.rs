@@ -94,7 +94,7 @@ pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
 
     let wallet = &mut online.wallet;
     let receipts = newest_receipts(context, wallet, &synced, options)?;
-    if !context.is_background && receipts.iter().any(|receipt| receipt.status.is_setback()) {
+    if !context.is_background && receipts.iter().any(|receipt| needs_retry(context, receipt.status)) {
         let listed = receipts.iter().filter_map(|receipt| receipt.order).collect();
         synced = LockedState::note_listed(synced, wallet, listed);
     }
@@ -104,6 +104,11 @@ pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
     let shown: Vec<ShownOrder> =
         receipts.into_iter().map(|receipt| show(context, wallet, &synced, &names, &review, receipt)).collect();
     Ok(Printed::new(context, &shown, text(&shown)))
+}
+
+/// With `--node`, the order may go well on the other side of a split.
+fn needs_retry(context: &Context, status: Status) -> bool {
+    status.is_setback() && context.node.is_none()
 }
 
 fn without_resending(context: &Context) -> SyncOptions<'static> {
@@ -169,7 +174,7 @@ fn show(
 
     // An older wallet has told its owner to pay in another way.
     let is_wanted = |order: &&Order| !recipients.is_empty() && order.payments().any(|attempt| !attempt.is_withdrawn);
-    let stuck = open.filter(is_wanted).filter(|_| status.is_setback());
+    let stuck = open.filter(is_wanted).filter(|_| needs_retry(context, status));
     let advice = stuck.map(|order| {
         let advice = advice_text(synced.advice(review, order), &context.command());
         format!("Order {} is {status}. {advice}.", order.id())

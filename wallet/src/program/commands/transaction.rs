@@ -18,7 +18,7 @@ use tally_process::tally::commands_in;
 use tally_rpc::outbid::Outbid;
 use tally_rpc::transaction::{InputInfo, LostTransaction, OutputInfo, TransactionInfo};
 
-use super::{Printed, look};
+use super::{Printed, look, unsent_note};
 use crate::ledger::{Ending, Entry, Label, OwnedCoin, Snapshot, readable, saturating_sum};
 use crate::orders::Status;
 use crate::payments::dates::Dates;
@@ -172,7 +172,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         outputs,
     };
     let remedy = shown.outbid.and_then(|_| find_remedy(&mut OnlineWallet { wallet, nodes }, &synced, txid));
-    Ok(Printed::new(context, &shown, shown.text(remedy.map(|remedy| how_to_pay_more(context, remedy)))))
+    Ok(Printed::new(context, &shown, shown.text(context, remedy.map(|remedy| how_to_pay_more(context, remedy)))))
 }
 
 /// What the history says about a transaction whose block the node has deleted.
@@ -318,8 +318,8 @@ impl Memo {
 }
 
 impl ShownTransaction {
-    fn text(&self, advice: Option<String>) -> String {
-        let mut lines = vec![self.headline(), self.standing()];
+    fn text(&self, context: &Context, advice: Option<String>) -> String {
+        let mut lines = vec![self.headline(), self.standing(context)];
         if let Some(outbid) = self.outbid {
             lines.push(outbid.to_string());
             lines.extend(advice.map(|advice| commands_in(&advice).into_owned()));
@@ -353,14 +353,14 @@ impl ShownTransaction {
         }
     }
 
-    fn standing(&self) -> String {
+    fn standing(&self, context: &Context) -> String {
         if let Some((winner, outcome)) = self.replaced_by.zip(self.outcome) {
             return outcome.about_loser().join(&winner.to_string());
         }
 
         match (self.height.zip(self.time), &self.ended, self.replaced_by) {
             (Some((height, time)), ..) => describe_block(height, time, self.confirmations),
-            _ if self.unsent => "No confirmations: not sent yet; the wallet tries again".to_owned(),
+            _ if self.unsent => format!("No confirmations: {}", unsent_note(context)),
             (_, Some(ended @ Ending { by: Some(_), .. }), _) | (_, Some(ended), None) => {
                 format!("No confirmations: {ended}")
             }

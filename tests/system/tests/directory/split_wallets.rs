@@ -1,0 +1,82 @@
+//! `wallet --node` in a split. Alice's usual node is node 1, and Bob's is node 2.
+
+use serde_json::{Value, json};
+
+use super::shell::Shell;
+
+const TALLY: u64 = 100_000_000;
+
+/// With a seed, `heal` returns when the nodes agree.
+fn split_network() -> Shell {
+    let shell = Shell::new();
+    shell.must("testnet up --detach --nodes 2 --seed 7");
+    shell.must("testnet partition 1");
+    shell
+}
+
+fn mempool(shell: &Shell, node: u8) -> Value {
+    shell.json(&format!("testnet rpc getrawmempool --node {node}"))
+}
+
+#[track_caller]
+fn expect_no_warning(shell: &Shell, line: &str) {
+    let text = shell.must(line).text;
+    assert!(!text.contains("is lost") && !text.contains("is back"), "{text}");
+}
+
+#[test]
+fn a_look_carries_no_payment_across() {
+    let shell = split_network();
+    let txid = shell.json("wallet -w alice send bob 1 --yes")["txid"].clone();
+
+    let shown = format!("transaction {}", txid.as_str().unwrap());
+    for command in ["balance", "history", "coins", "orders", "address", "receive", "dump", &shown] {
+        shell.must(&format!("wallet -w alice --node 2 {command}"));
+        assert_eq!(mempool(&shell, 2), json!([]), "{command}");
+    }
+    assert_eq!(shell.json("wallet -w alice --node 2 balance")["spendable"], 900 * TALLY, "its coin is reserved");
+
+    // The look has put the order in no doubt, so an equal payment is a new one.
+    let second = shell.json("wallet -w alice --node 2 send bob 1 --yes");
+    assert_eq!(second["order"], 2);
+    assert_eq!(mempool(&shell, 2), json!([second["txid"]]));
+    assert_eq!(mempool(&shell, 1), json!([txid]));
+
+    // At node 2, the second payment seems to take the place of the first. That must not free its coin.
+    assert_eq!(shell.json("wallet -w alice --node 2 balance")["spendable"], 899 * TALLY - 260);
+}
+
+#[test]
+fn retry_sends_only_its_own_order() {
+    let shell = split_network();
+    let txid = shell.json("wallet -w alice send bob 1 --yes")["txid"].clone();
+    shell.must("wallet -w alice send bob 2 --yes");
+
+    assert_eq!(shell.json("wallet -w alice --node 2 retry 1")["status"], "pending");
+    assert_eq!(mempool(&shell, 2), json!([txid]));
+}
+
+#[test]
+fn a_payment_is_lost_only_after_the_reorg() {
+    // Bob broadcasts on his own side, and on the other one.
+    for (loser, winner) in [(2, 1), (1, 2)] {
+        let shell = split_network();
+        let payment = shell.json("wallet -w alice send bob 60 --dry-run");
+        shell.must(&format!("wallet -w alice --node {winner} send alice 60 --yes"));
+        shell.must(&format!("wallet -w bob --node {loser} broadcast {}", payment["hex"].as_str().unwrap()));
+        shell.must(&format!("testnet mine {loser} 1"));
+        shell.must(&format!("testnet mine {winner} 2"));
+
+        for node in ["", " --node 1", " --node 2", ""] {
+            expect_no_warning(&shell, &format!("wallet -w bob history{node}"));
+        }
+
+        shell.must("testnet heal");
+        shell.run("wallet -w bob balance").expect(0, "of 60.00000000 TALLY is lost");
+        expect_no_warning(&shell, "wallet -w bob balance");
+
+        let history = shell.json("wallet -w bob history");
+        let lost = history.as_array().unwrap().iter().find(|entry| entry["txid"] == payment["txid"]).unwrap();
+        assert_eq!(lost["ended"]["reason"], "lost");
+    }
+}
