@@ -52,6 +52,7 @@ pub use coins::{Funds, SpendableCoins, why_not_spendable};
 pub use error::{NextStep, Result, WaitingError, WalletError};
 pub use lists::{few, list_txids};
 pub use notes::note_payment;
+pub(crate) use notes::watch_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders, note_signature};
 pub use tally_wallet_core::{plan, selection};

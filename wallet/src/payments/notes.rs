@@ -72,7 +72,12 @@ pub fn note_payment(wallet: &mut Wallet, nodes: &mut Nodes, txid: &Txid) {
     if wallet.file.state().book.order_with(txid).is_none()
         && let Ok(transaction) = nodes.raw_transaction(txid)
     {
-        let noted = BTreeMap::from([(*txid, Some(NotedPayment { time: UnixTime::now(), transaction }))]);
-        wallet.file.remember(&ChangeSet { noted, ..ChangeSet::default() });
+        watch_payment(wallet, transaction);
     }
+}
+
+/// Keeps a payment from others in the wallet file, so that a later sync can tell whether it was replaced or lost.
+pub(crate) fn watch_payment(wallet: &mut Wallet, transaction: Transaction) {
+    let noted = BTreeMap::from([(transaction.txid(), Some(NotedPayment { time: UnixTime::now(), transaction }))]);
+    wallet.file.remember(&ChangeSet { noted, ..ChangeSet::default() });
 }

@@ -229,6 +229,72 @@ fn a_recipient_sees_an_unconfirmed_payment_lost() {
 }
 
 #[test]
+fn a_broadcast_payment_is_lost_without_a_sync() {
+    let (home, node, alice, bob) = two_wallets("broadcast");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let payment = run(&home, "alice", &["send", &bob, "6", "--dry-run"]);
+    run(&home, "bob", &["broadcast", payment.json()["hex"].as_str().unwrap()]).json();
+
+    node.forget();
+    let winner = txid(&run(&home, "alice", &["send", &alice, "6", "--yes"]));
+    node.mine();
+
+    let told = run(&home, "bob", &["balance"]).stderr;
+    assert!(told.contains(&format!("{} of 6.00000000 TALLY is lost: {winner} spends", txid(&payment))), "{told}");
+    assert_eq!(run(&home, "bob", &["balance"]).stderr, "", "once is enough");
+    assert_eq!(entry(&home, "bob", &txid(&payment))["ended"], json!({"reason": "lost", "net": 6 * TALLY}));
+}
+
+#[test]
+fn a_broadcast_payment_that_confirms_is_no_loss() {
+    let (home, node, alice, bob) = two_wallets("broadcast, and confirmed");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    let payment = run(&home, "alice", &["send", &bob, "6", "--dry-run"]);
+    run(&home, "bob", &["broadcast", payment.json()["hex"].as_str().unwrap()]).json();
+    node.mine();
+    node.reorganise(100);
+
+    for confirmations in [0, 1] {
+        assert_eq!(run(&home, "bob", &["balance"]).stderr, "");
+        let entry = entry(&home, "bob", &txid(&payment));
+        assert_eq!(entry["ended"], Value::Null);
+        assert_eq!(entry["confirmations"], confirmations);
+        node.mine();
+    }
+}
+
+#[test]
+fn a_double_spent_payment_keeps_its_label() {
+    let (home, node, alice, bob) = two_wallets("labelled");
+    node.pay(&alice, 10 * TALLY, Some(40), false);
+    for wallet in ["alice", "bob"] {
+        run(&home, wallet, &["label", &bob, "rent"]).json();
+    }
+    let sent = txid(&run(&home, "alice", &["send", &bob, "6", "--yes"]));
+    run(&home, "bob", &["balance"]).json();
+
+    run(&home, "alice", &["cancel", &sent, "--yes"]).json();
+    node.mine();
+    for wallet in ["alice", "bob", "bob"] {
+        assert_eq!(entry(&home, wallet, &sent)["label"], "rent", "{wallet}");
+    }
+}
+
+#[test]
+fn a_payment_lost_in_a_reorg_keeps_its_label() {
+    let (home, node, alice, _) = two_wallets("labelled in a block");
+    run(&home, "alice", &["label", &alice, "wages"]).json();
+    let coin = node.pay(&alice, 10 * TALLY, Some(95), false);
+    run(&home, "alice", &["balance"]).json();
+
+    node.reorganise(90);
+    node.ledger().coins.clear();
+    let lost = entry(&home, "alice", &coin.txid.to_string());
+    assert_eq!(lost["ended"]["reason"], "lost");
+    assert_eq!(lost["label"], "wages");
+}
+
+#[test]
 fn a_replacement_that_keeps_back_a_coin_is_a_loss() {
     let (home, node, alice, bob) = two_wallets("kept back");
     node.pay(&alice, 10 * TALLY, Some(40), false);

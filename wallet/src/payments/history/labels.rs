@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::OutPoint;
+use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
 use super::details::{paid_by, read_details};
@@ -70,9 +70,20 @@ impl<'a> Labels<'a> {
             return Some(label.to_string());
         }
 
+        self.of_outputs(entry.height, paid_by(self.wallet, entry))
+    }
+
+    /// The labels of the outputs that an unconfirmed transaction pays to this wallet.
+    pub(crate) fn of_received(&self, transaction: &Transaction) -> Option<String> {
+        let txid = transaction.txid();
+        let own = (0..).zip(&transaction.outputs).filter(|(_, output)| self.wallet.is_mine(&output.lock));
+        self.of_outputs(None, own.map(|(index, output)| (Some(OutPoint { txid, index }), output.lock)).collect())
+    }
+
+    fn of_outputs(&self, height: Option<Height>, outputs: Vec<(Option<OutPoint>, LockHash)>) -> Option<String> {
         let mut names: Vec<String> = Vec::new();
-        for (coin, lock) in paid_by(self.wallet, entry) {
-            let name = self.of_output(entry.height, coin, &lock).map(ToString::to_string);
+        for (coin, lock) in outputs {
+            let name = self.of_output(height, coin, &lock).map(ToString::to_string);
             names.extend(name.filter(|name| !names.contains(name)));
         }
         (!names.is_empty()).then(|| few(&names, MAX_NAMES))

@@ -22,9 +22,10 @@ pub fn find_payers<'a>(
 ) -> BTreeMap<Txid, Name> {
     let mut payers = BTreeMap::new();
     for entry in received.take(MAX_READ) {
-        // Only the wallet still has a payment that a double spend has removed.
+        // A payment that a double spend has removed is in the wallet file, or among those that the node has dropped.
         let transaction = match wallet.file.state().noted.get(&entry.txid) {
             Some(noted) => Ok(Some(noted.transaction.clone())),
+            None if entry.ended.is_some() => Ok(nodes.lost_transaction(&entry.txid)),
             None => known(nodes.raw_transaction(&entry.txid)),
         };
 

@@ -19,11 +19,13 @@ use tally_primitives::units::{Amount, Height};
 
 use crate::events::PaymentEvent;
 use crate::keys::Addresses;
-use crate::ledger::{ChangeSet, EndedPayment, Ledger, NotedPayment, Record, Snapshot, State, saturating_sum, spends};
+use crate::ledger::{
+    ChangeSet, EndedPayment, Label, Ledger, NotedPayment, Record, Snapshot, State, saturating_sum, spends,
+};
 use crate::orders::{Book, FINAL_DEPTH, Place};
 use crate::payments::chain_data::ChainData;
 use crate::payments::dates::Dates;
-use crate::payments::history::looks_like_reward;
+use crate::payments::history::{Labels, looks_like_reward};
 use crate::payments::lists::few;
 use crate::payments::lookup::{ForeignHistory, lock_of, successor_of};
 use crate::payments::notes::pass_on_notes;
@@ -115,6 +117,7 @@ impl Incoming<'_> {
             // Without a transfer within the wallet, nobody has less.
             if received.max(paid) > Amount::ZERO {
                 self.report_loss(old.txid, loss, &reason);
+                self.keep_label(old.txid, Some(&old));
             }
         }
     }
@@ -267,6 +270,7 @@ impl Incoming<'_> {
         if !self.is_reported(&txid) && !is_fee_bump(own, &old.transaction, winner) {
             let loss = loss_of(received_in(own, &old.transaction), old.time);
             self.report_loss(txid, loss, &format!("{} spends the same coin", winner.txid()));
+            self.keep_label(txid, None);
         }
     }
 
@@ -276,6 +280,23 @@ impl Incoming<'_> {
             format!("warning: the payment {txid} of {amount} TALLY is lost: {reason}; look at `wallet history`");
         self.changes.news.push(warning);
         self.changes.ended.insert(txid, Some(loss));
+    }
+
+    /// The history does not keep the outputs of a lost payment, so their label becomes that of its transaction. `record`
+    /// is what the ledger had of it.
+    fn keep_label(&mut self, txid: Txid, record: Option<&Record>) {
+        if self.state.transaction_labels.contains_key(&txid) {
+            return;
+        }
+
+        let labels = Labels::new(self.wallet);
+        let text = match self.state.noted.get(&txid) {
+            Some(noted) => labels.of_received(&noted.transaction),
+            None => record.and_then(|record| labels.of_payment(&record.entry(self.snapshot.height))),
+        };
+        if let Some(label) = text.as_deref().and_then(Label::fitted) {
+            self.changes.merge(ChangeSet::label_transaction(txid, Some(label)));
+        }
     }
 
     /// The orders report their own attempts.

@@ -14,7 +14,7 @@ use super::removed::warn_of_drops;
 use super::warnings::NewTransaction;
 use crate::orders::{Answer, Command, Fate};
 use crate::payments::removal::Removal;
-use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids};
+use crate::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids, watch_payment};
 use crate::program::{Context, Result};
 use crate::sources::{Nodes, NodesError, Scope, coins_at};
 
@@ -42,6 +42,10 @@ pub(super) fn send_from(
     }
 
     let sent = send_foreign(context, &online.wallet.params, &mut online.nodes, transaction, replacement);
+    if matches!(sent, Ok(()) | Err(WalletError::Nodes(NodesError::Unanswered { .. }))) {
+        watch_if_incoming(&mut online.wallet, transaction)?;
+    }
+
     // Peers also refuse a confirmed transaction. If it pays this wallet, a sync finds it.
     if matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
         && online
@@ -52,6 +56,17 @@ pub(super) fn send_from(
         return Ok(());
     }
     Ok(sent?)
+}
+
+/// A double spend may remove a payment to this wallet before any sync has seen it.
+fn watch_if_incoming(wallet: &mut Wallet, transaction: &Transaction) -> Result<()> {
+    for output in &transaction.outputs {
+        if wallet.path_of(&output.lock)?.is_some() {
+            watch_payment(wallet, transaction.clone());
+            break;
+        }
+    }
+    Ok(())
 }
 
 fn send_own(
