@@ -35,10 +35,10 @@ fn a_payment_shows_its_coins_and_the_address() {
         "\
 Pay bob 20.5 TALLY
 
-     6 inputs: coins of yours, spent whole
-┌──●  6.00000000  from block 40
-├──●  5.00000000  from block 40
-├──●  4.00000000  from block 40
+     6 inputs: coins of yours (unspent outputs, UTXOs), spent whole
+┌──●  6.00000000  cccccccc…:3  from block 40
+├──●  5.00000000  cccccccc…:3  from block 40
+├──●  4.00000000  cccccccc…:3  from block 40
 ├──●  6.00000000  3 more coins
 │
 │    2 outputs: the new coins

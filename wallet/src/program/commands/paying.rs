@@ -13,6 +13,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_process::tally::typed;
+use tally_process::terminal::has_unicode;
 
 use super::removed::{Remake, summary_of_removal, warn_of_drops};
 use super::warnings::NewTransaction;
@@ -30,6 +31,7 @@ use crate::policies::UnixTime;
 use crate::program::flow::{Flow, Row};
 use crate::program::options::Consent;
 use crate::program::saved_output::BEFORE_UNSENT;
+use crate::program::table::shorten_id;
 use crate::program::{Context, Notices, Result, prompt};
 use crate::sources::NodesError;
 
@@ -315,7 +317,7 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
         state: Some(if coin.height.is_some() { CoinState::Unspent } else { CoinState::Waiting }),
         is_reward: coin.coinbase,
         value: coin.value,
-        text: coin.height.map_or_else(|| "unconfirmed".to_owned(), |height| format!("from block {height}")),
+        text: name_and_origin(coin),
         address: None,
     };
     let new = |value, text, address| Row { state: Some(CoinState::Waiting), is_reward: false, value, text, address };
@@ -326,7 +328,10 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
     let change = payment.change.map(|change| new(change, "change: back to you".to_owned(), None));
     let outputs: Vec<Row> = paid.chain(change).collect();
     let remarks = [
-        if payment.spent.len() == 1 { ": a coin of yours, spent whole" } else { ": coins of yours, spent whole" },
+        match payment.spent.len() {
+            1 => ": a coin of yours (an unspent output, a UTXO), spent whole",
+            _ => ": coins of yours (unspent outputs, UTXOs), spent whole",
+        },
         if payment.change.is_some() { ": the new coins" } else { ", and no change" },
     ]
     .map(str::to_owned);
@@ -338,6 +343,13 @@ pub(super) fn describe(payment: &Payment, (recipients, names): (&[Address], &Nam
         lines.push("Warning: the fee is more than a tenth of the amount.".to_owned());
     }
     lines
+}
+
+/// Names a coin as `wallet coins` does on a terminal. `--coins` accepts that form.
+fn name_and_origin(coin: &OwnedCoin) -> String {
+    let name = shorten_id(&coin.outpoint.to_string());
+    let origin = coin.height.map_or_else(|| "unconfirmed".to_owned(), |height| format!("from block {height}"));
+    format!("{}  {origin}", if has_unicode() { name } else { name.replace('…', "...") })
 }
 
 pub(super) fn fee_line(payment: &Payment, price: &Price) -> String {
