@@ -38,6 +38,29 @@ fn eight_digits_find_an_old_transaction() {
 }
 
 #[test]
+#[ignore = "long"]
+fn an_old_leaf_is_found_from_its_blocks_page() {
+    let place = Place::new(&params());
+    let node = start(&place);
+    let [beyond, within] = [0, 1].map(|coin| pay(coin, lock_of(&key(5)), b""));
+    let blocks = [&beyond, &within].map(|payment| {
+        send(&node, payment);
+        node.generate(1)[0]
+    });
+    for _ in 0..5 {
+        node.generate(1_000);
+    }
+
+    assert_eq!(node.call("search", &[json!(within.wtxid())])[0]["id"], json!(within.txid()));
+
+    let (_, message) = node.refusal("search", &[json!(beyond.wtxid())]);
+    assert!(message.contains("searched only the last 5001 blocks"), "{message}");
+
+    let found = data(&node, &format!("/search?q={}&block={}", beyond.wtxid(), blocks[0]));
+    assert_eq!(found["path"], format!("/tx/{}", beyond.txid()));
+}
+
+#[test]
 fn a_search_names_its_limit_of_stale_blocks() {
     let place = Place::new(&params());
     let node = start(&place);
