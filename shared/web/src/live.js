@@ -159,7 +159,9 @@ function keyOf(node) {
     if (!(node instanceof Element)) return node.nodeName;
 
     const link = node.matches("tr") ? node.querySelector("a") : node;
-    return `${node.nodeName} ${link?.getAttribute("href") ?? (node.id || node.classList[0])}`;
+    // The link to a transaction also names its block once that has left the active chain.
+    const target = link?.getAttribute("href")?.split("?block=")[0];
+    return `${node.nodeName} ${target ?? (node.id || node.classList[0])}`;
 }
 
 /**

@@ -20,6 +20,7 @@ mod finding;
 mod forks;
 mod home;
 mod limits;
+mod live;
 mod making;
 mod queue;
 mod reorgs;
@@ -147,8 +148,7 @@ fn every_page_is_html_and_json() {
         for part in ["<!DOCTYPE html>", "<h1>", "action=\"/search\"", "/style.css", "</html>"] {
             assert!(page.contains(part), "{path} has no {part}");
         }
-        let is_live = !path.starts_with("/block/") && path != "/peers";
-        assert_eq!(page.matches("<script").count(), usize::from(is_live), "{path}");
+        assert_eq!(page.matches("<script").count(), 1, "{path}");
         assert!(!page.contains(" style="), "{path}");
         let value = data(&node, path);
         let suffixed = match path.split_once('?') {

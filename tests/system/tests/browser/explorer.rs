@@ -217,3 +217,41 @@ fn no_other_script_runs_below_the_room() {
     );
     assert_eq!(outcomes, json!(["refused", "refused", "refused"]));
 }
+
+#[test]
+fn the_pages_of_blocks_and_peers_are_live() {
+    let room = RoomPage::open(&["--nodes", "2", "--hashrate", "0"]);
+    room.net.control(&["cut", "node-1", "node-2"]);
+    room.generate(0);
+    room.generate(1);
+    room.generate(1);
+    room.go_to_explorer();
+
+    room.browser.open(&format!("{}/explorer/node-1/block/1", room.web));
+    room.sees_status(FOLLOWING);
+    let hashes = room.browser.texts("dd.hash");
+    room.browser.eval("void ((q.value = 'bo'), document.querySelector('td a').focus())");
+
+    room.net.control(&["heal"]);
+    room.sees("the block drops", || room.browser.count(".lead .warn") == 1);
+    assert_eq!(room.browser.texts("dd.hash"), hashes);
+    assert_eq!(room.browser.eval("q.value"), "bo");
+    assert_eq!(room.browser.eval("document.activeElement.matches('td a')"), true);
+
+    room.browser.open(&format!("{}/explorer/node-1/peers", room.web));
+    let before = room.browser.count("tbody tr");
+    room.net.control(&["kill", "node-2"]);
+    room.sees("the peer is gone", || room.browser.count("tbody tr") < before);
+}
+
+#[test]
+fn a_failed_search_fits_a_phone() {
+    let room = RoomPage::open(&["--nodes", "1", "--hashrate", "0"]);
+    room.go_to_explorer();
+    let id = "ab".repeat(32);
+
+    room.browser.open(&format!("{}/explorer/node-1/search?q={id}", room.web));
+    room.browser.eval("document.body.style.width = '390px'");
+    assert_eq!(room.browser.eval("document.querySelector('main').scrollWidth"), 390);
+    assert_eq!(room.browser.eval("q.value"), id);
+}

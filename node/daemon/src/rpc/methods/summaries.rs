@@ -1,7 +1,7 @@
 //! What lists and drawings say about a block. A block never changes, so the node reads it once and remembers this.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use tally_node_core::chain::index::Entry;
 use tally_present::forks::BlockLabel;
@@ -9,6 +9,7 @@ use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::sync::lock;
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Height;
 
 use super::chain::body;
@@ -16,6 +17,8 @@ use crate::rpc::{Context, Result};
 
 /// Several times as many as the explorer's pages show together.
 const MAX_SUMMARIES: usize = 4096;
+
+const FIRST_COINS: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BlockId {
@@ -31,6 +34,8 @@ pub(crate) struct Summary {
     pub payments: usize,
     pub miner_name: Option<MinerName>,
     pub reward_lock: Option<LockHash>,
+    /// The first coins that its payments spend.
+    pub first_coins: Arc<[OutPoint]>,
 }
 
 /// If it is full, it forgets the lowest block.
@@ -61,6 +66,7 @@ impl Summary {
         let coinbase = block.transactions.first();
         let mined = coinbase.filter(|_| height > Height::GENESIS);
         let reward = mined.and_then(|coinbase| coinbase.outputs.iter().max_by_key(|output| output.value));
+        let inputs = block.transactions.iter().skip(1).flat_map(|payment| &payment.inputs);
 
         Summary {
             time: block.header.time,
@@ -68,6 +74,7 @@ impl Summary {
             payments: block.transactions.len().saturating_sub(1),
             miner_name: coinbase.and_then(MinerName::of_coinbase),
             reward_lock: reward.map(|output| output.lock),
+            first_coins: inputs.take(FIRST_COINS).map(|input| input.outpoint).collect(),
         }
     }
 }

@@ -23,6 +23,7 @@ use tally_rpc::chain::HeaderInfo;
 
 use super::{App, Asked, branch};
 use crate::machine::task::blocking;
+use crate::rpc::Context;
 use crate::rpc::methods::chain::{body, header_info, undo};
 use crate::rpc::methods::forks::payments::{Followed, follow};
 use crate::rpc::methods::status::StatusSearch;
@@ -112,30 +113,43 @@ struct Row {
     fee: Option<Amount>,
 }
 
-pub(super) async fn read(app: &App, id: &str, asked: &Asked) -> Result<BlockPage> {
-    let context = &app.context;
-    let mut page = if let Some(height) = parts::height(id) {
-        let found = context.ask(move |chain| about(chain, &chain.block_at(height)?)).await?;
-        found.ok_or_else(|| Failure::unknown(format!("The chain has no block {height} yet.")))?
-    } else {
+/// The block that a path names. An open page stays with the block that it has `shown`, even if another one takes its
+/// height: the reader is to see it drop.
+pub(super) async fn find(context: &Context, id: &str, shown: Option<BlockHash>) -> Result<BlockId> {
+    let Some(height) = parts::height(id) else {
         let hash: BlockHash =
             id.parse().map_err(|_| Failure::bad("Give the height of a block or its hash: 64 hexadecimal digits."))?;
-        let found = context.ask(move |chain| about(chain, &hash)).await?;
-        found.ok_or_else(|| Failure::unknown(format!("This node knows no block {hash}.")))?
+        let height = context.ask(move |chain| chain.index().entry(&hash).map(|entry| entry.height)).await?;
+        return Ok(BlockId { height: height.ok_or_else(|| unknown(hash))?, hash });
     };
 
-    let hash = page.header.hash;
-    page.is_pruned = page.header.height < context.store.blocks_from();
+    let hash = context.ask(move |chain| {
+        let shown = shown.filter(|shown| chain.index().entry(shown).is_some_and(|entry| entry.height == height));
+        shown.or_else(|| chain.block_at(height))
+    });
+    let hash = hash.await?.ok_or_else(|| Failure::unknown(format!("The chain has no block {height} yet.")))?;
+    Ok(BlockId { height, hash })
+}
+
+fn unknown(hash: BlockHash) -> Failure {
+    Failure::unknown(format!("This node knows no block {hash}."))
+}
+
+pub(super) async fn read(app: &App, id: BlockId, asked: &Asked) -> Result<BlockPage> {
+    let context = &app.context;
+    let BlockId { height, hash } = id;
+    let mut page = context.ask(move |chain| about(chain, &hash)).await?.ok_or_else(|| unknown(hash))?;
+
+    page.is_pruned = height < context.store.blocks_from();
     if let Some(block) = body(context, hash).await? {
         page.header.n_tx = block.transactions.len() as u64;
         // A block that was never connected has no undo data, and a block without payments needs none.
         let undo = undo(context, hash).await?;
         let paging = Paging::of(asked.page, block.transactions.len(), TRANSACTIONS)?;
         let owners = app.owners().await?;
-        let height = page.header.height;
 
         if page.status != BranchStatus::Active {
-            let mut followed = follow(context, &mut StatusSearch::new(context), &[BlockId { height, hash }]).await?;
+            let mut followed = follow(context, &mut StatusSearch::new(context), &[id]).await?;
             followed.listed.iter_mut().for_each(|listed| listed.learn_names(&owners));
             page.followed = Some(followed);
         }
@@ -234,12 +248,16 @@ impl Page for BlockPage {
         }
     }
 
+    fn block(&self) -> Option<BlockHash> {
+        Some(self.header.hash)
+    }
+
     fn content(&self) -> Markup {
         html! {
             (self.introduction())
             div.steps {
                 (self.tree_step())
-                h2 { "2. Its header " span { "has the root and the previous block’s hash: 80 bytes in hex, each value with its last byte first" } }
+                h2 { "2. Its header " span { "has the root and the previous hash: 80 bytes, numbers last byte first. Elsewhere, such hashes are shown with their bytes reversed" } }
                 (header::fields(&self.raw, self.header.height))
                 (self.work_step())
             }

@@ -42,6 +42,7 @@ use crate::rpc::Context;
 use forks::KnownForks;
 use home::RecentPayments;
 use mempool::Pool;
+use version::{Scope, Version};
 
 /// Maximum number of pages that are made at the same time. There are more threads that read the disk, so RPC always
 /// gets one.
@@ -117,7 +118,8 @@ pub(super) struct Asked {
     /// The output of a transaction that the reader follows.
     pub(super) coin: Option<usize>,
     /// The version of the page that the browser has.
-    since: Option<String>,
+    #[serde(default)]
+    since: String,
 }
 
 async fn explore(
@@ -136,18 +138,25 @@ async fn explore(
         return reply.refuse(Failure::bad("The parameters after the ? are invalid."));
     };
 
+    let since = Version::parse(&asked.since);
+    let live = Live { app: &app, reply, since };
+
     // This cannot fail, because the semaphore is never closed.
     let _turn = app.turns.acquire().await;
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let response = match parts.as_slice() {
-        ["" | "index"] => live(&app, &asked, reply, async |version| home::read(&app, &asked, version).await).await,
-        ["block", id] => reply.with(block::read(&app, id, &asked).await),
-        ["tx", txid] => live(&app, &asked, reply, async |_| transaction::read(&app, txid, &asked).await).await,
+        ["" | "index"] => live.answer(Scope::Node, async |version| home::read(&app, &asked, version).await).await,
+        ["block", id] => {
+            let found = block::find(&app.context, id, since.block).await;
+            let scope = Scope::Block(found.as_ref().ok().copied());
+            live.answer(scope, async |_| block::read(&app, found?, &asked).await).await
+        }
+        ["tx", txid] => live.answer(Scope::Node, async |_| transaction::read(&app, txid, &asked).await).await,
         ["spender", txid, index] => reply.with(spender::read(&app.context, txid, index, asked.after.as_deref()).await),
-        ["address", address] => live(&app, &asked, reply, async |_| address::read(&app, address, &asked).await).await,
-        ["mempool"] => live(&app, &asked, reply, async |_| mempool::read(&app).await).await,
-        ["peers"] => reply.with(peers::read(&app).await),
-        ["forks"] => live(&app, &asked, reply, async |version| forks::read(&app, version).await).await,
+        ["address", address] => live.answer(Scope::Node, async |_| address::read(&app, address, &asked).await).await,
+        ["mempool"] => live.answer(Scope::Node, async |_| mempool::read(&app).await).await,
+        ["peers"] => live.answer(Scope::Peers, async |_| peers::read(&app).await).await,
+        ["forks"] => live.answer(Scope::Node, async |version| forks::read(&app, version).await).await,
         ["search"] => {
             let search = SearchForm { text: &asked.q, block: asked.block.as_ref().and_then(|hash| hash.parse().ok()) };
             Reply { search, ..reply }.with(search::read(&app, search).await)
@@ -160,17 +169,27 @@ async fn explore(
     response
 }
 
-/// Answers with a page that updates itself. `read` gets the page's version, and runs only if the browser has another.
-async fn live<P: Page>(
-    app: &App,
-    asked: &Asked,
-    reply: Reply<'_>,
-    read: impl AsyncFnOnce(&str) -> Result<P>,
-) -> Response {
-    match version::read(app).await {
-        Ok(version) if asked.since.as_ref() == Some(&version) => StatusCode::NO_CONTENT.into_response(),
-        Ok(version) => Reply { version: Some(&version), ..reply }.with(read(&version).await),
-        Err(failure) => reply.refuse(failure),
+/// A request for a page that updates itself.
+#[derive(Clone, Copy)]
+struct Live<'a> {
+    app: &'a App,
+    reply: Reply<'a>,
+    /// The version of the page that the browser has.
+    since: Version<'a>,
+}
+
+impl Live<'_> {
+    /// `read` gets the hash of the node's state, and runs only if the browser has another.
+    async fn answer<P: Page>(self, scope: Scope, read: impl AsyncFnOnce(&str) -> Result<P>) -> Response {
+        let state = match version::read_state(self.app, scope).await {
+            Ok(state) if state == self.since.state => return StatusCode::NO_CONTENT.into_response(),
+            Ok(state) => state,
+            Err(failure) => return self.reply.refuse(failure),
+        };
+
+        let page = read(&state).await;
+        let version = Version { state: &state, block: page.as_ref().ok().and_then(Page::block) };
+        Reply { version: Some(&version.to_text()), ..self.reply }.with(page)
     }
 }
 

@@ -1,5 +1,7 @@
 //! `/peers`: the connected peers.
 
+use std::hash::{Hash, Hasher};
+
 use maud::{Markup, html};
 use serde::Serialize;
 use tally_node_core::node::peers::peer::PeerInfo as CorePeer;
@@ -30,6 +32,17 @@ pub(super) async fn read(app: &App) -> Result<PeersPage> {
         ready.map(|peer| PeerRow { height: height(&peer), peer: describe(core, &peer) }).collect()
     });
     Ok(PeersPage { peers: peers.await? })
+}
+
+impl PeersPage {
+    /// Hashes the columns that change while a peer is connected.
+    pub(super) fn hash_changes(&self, state: &mut impl Hasher) {
+        for PeerRow { peer, height } in &self.peers {
+            [peer.id, peer.bytesrecv, peer.bytessent].hash(state);
+            peer.pingtime.map(f64::to_bits).hash(state);
+            height.hash(state);
+        }
+    }
 }
 
 fn kind(kind: ConnectionType) -> &'static str {
@@ -64,7 +77,8 @@ impl Page for PeersPage {
 
 fn row(PeerRow { peer, height }: &PeerRow) -> Markup {
     html! {
-        tr {
+        // By its id, the page's script keeps a row when those above it go.
+        tr id={ "peer-" (peer.id) } {
             td { (peer.addr) }
             td { bdi { (peer.subver) } @if let Some(id) = &peer.node_id { br; code.faint { (id) } } }
             td {

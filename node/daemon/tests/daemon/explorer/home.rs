@@ -1,12 +1,11 @@
-//! The home page, and how an open page learns of changes.
+//! The latest payments on the home page.
 
 use serde_json::{Value, json};
-use tally_node_core::testing::{BlockBuilder, key, lock_of, params};
+use tally_node_core::testing::{key, lock_of, params};
 use tally_primitives::hash::Txid;
-use tally_primitives::units::Height;
-use tally_testing::node::{Place, TestNode, somebody, wait_for};
+use tally_testing::node::{Place, TestNode, wait_for};
 
-use super::{data, get, html, pay, send, start, submit};
+use super::{data, pay, send, start};
 
 fn listed(node: &TestNode) -> Vec<Txid> {
     let txid = |row: &Value| row["txid"].as_str().unwrap().parse().unwrap();
@@ -56,37 +55,4 @@ fn a_reorg_leaves_no_payment_confirmed() {
     node.call("invalidateblock", &[json!(block)]);
     wait_for("it waits again", || (data(&node, "/")["payments"][0]["status"] == "waiting").then_some(()));
     assert_eq!(listed(&node).len(), 1);
-}
-
-/// The question of an open page, as soon as the answer is that nothing has changed.
-fn settled_question(node: &TestNode, path: &str) -> String {
-    wait_for("the node is idle", || {
-        let page = get(node, path).body;
-        let version = page.split("data-version=\"").nth(1).unwrap().split('"').next().unwrap();
-        let question = format!("{path}?since={version}");
-        (get(node, &question).status == 204).then_some(question)
-    })
-}
-
-#[test]
-fn an_open_page_gets_only_changes() {
-    let place = Place::new(&params());
-    let node = start(&place);
-    let payment = pay(0, lock_of(&key(5)), b"");
-    let stale = BlockBuilder::on(&params(), &params().genesis().header, Height::GENESIS).build();
-
-    let changes: [(String, &dyn Fn()); 6] = [
-        (format!("/tx/{}", payment.txid()), &|| assert_eq!(send(&node, &payment), payment.txid())),
-        ("/mempool".to_owned(), &|| drop(node.generate(1))),
-        (format!("/address/{}", somebody()), &|| drop(node.generate(1))),
-        ("/".to_owned(), &|| drop(node.generate(1))),
-        ("/forks".to_owned(), &|| submit(&node, &stale)),
-        ("/forks".to_owned(), &|| drop(node.call("invalidateblock", &[json!(stale.hash())]))),
-    ];
-    for (path, change) in changes {
-        let question = settled_question(&node, &path);
-        change();
-        wait_for(&path, || (get(&node, &question).status == 200).then_some(()));
-    }
-    assert!(html(&node, "/forks").contains("an invalid branch of 1 block"));
 }

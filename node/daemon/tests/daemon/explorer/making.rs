@@ -72,7 +72,9 @@ fn the_search_finds_every_hash_of_the_tree() {
         }
     }
 
-    // Both blocks begin with the same two transactions.
+    // Both blocks begin with the same two transactions, so the page of each tells the search where to look first.
+    let page = html(&node, &format!("/block/{}", stale.hash()));
+    assert!(page.contains(&format!("name=\"block\" value=\"{}\"", stale.hash())), "{page}");
     let shared = rows_of(&active)[1][0];
     let found = data(&node, &format!("/search?q={shared}&block={}", stale.hash()));
     assert_eq!(found["path"], format!("/block/{}", stale.hash()));
@@ -121,6 +123,7 @@ fn the_header_is_hashed_with_three_nonces() {
     assert!(kinds.contains(&true) && kinds.contains(&false));
 
     let genesis = words(&html(&node, "/block/0"));
+    assert!(genesis.contains("hashes are shown with their bytes reversed"), "{genesis}");
     assert!(genesis.contains("needs no proof of work") && !genesis.contains("too high"), "{genesis}");
 }
 
