@@ -1,7 +1,7 @@
 //! Each node has its own view of the chain. The control room leads to the node that knows more.
 
 use serde_json::{Value, json};
-use tally_system::network::nodes;
+use tally_system::network::{nodes, outcome, testnet};
 
 use super::room::RoomPage;
 
@@ -76,7 +76,8 @@ fn links_open_a_node_that_has_the_block() {
     room.sees_card_link(&link);
 
     let explorer = nodes(&room.net.status())[1]["web"].as_str().expect("an explorer").to_owned();
-    assert_eq!(room.net.control(&["open", &dropped])["url"], format!("{explorer}/search?q={dropped}"));
+    let (_, url, _) = outcome(testnet(["open", dropped.as_str(), "--dir"]).arg(room.dir()).env("BROWSER", "true"));
+    assert_eq!(url.trim(), format!("{explorer}/search?q={dropped}"));
 
     room.net.control(&["kill", "node-2"]);
     room.sees_card_link(&Value::Null);
