@@ -25,6 +25,9 @@ pub struct Forks {
 /// A branch outside the active chain, beside the active blocks that it competes with.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Fork {
+    /// The name of the node that describes it, where the forks of several nodes are listed together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
     /// The last block that both sides have.
     pub root: BlockLabel,
     /// Up to the first block with more work than `other`, or else up to the tip.
@@ -107,18 +110,23 @@ impl Forks {
     /// Names miners, payers and payees.
     pub fn learn_names(&mut self, owners: &Owners) {
         for fork in &mut self.newest {
-            for block in fork.active.blocks.iter_mut().chain(&mut fork.other.blocks).chain([&mut fork.root]) {
-                block.learn_name(owners);
-            }
-
-            for listed in &mut fork.payments {
-                listed.learn_names(owners);
-            }
+            fork.learn_names(owners);
         }
     }
 }
 
 impl Fork {
+    /// Names miners, payers and payees.
+    pub fn learn_names(&mut self, owners: &Owners) {
+        for block in self.active.blocks.iter_mut().chain(&mut self.other.blocks).chain([&mut self.root]) {
+            block.learn_name(owners);
+        }
+
+        for listed in &mut self.payments {
+            listed.learn_names(owners);
+        }
+    }
+
     pub fn headline(&self) -> String {
         let active = counted(self.active.length, "block");
         let other = counted(self.other.length, "block");
@@ -146,13 +154,17 @@ impl Fork {
         let state = match self.standing {
             BranchStatus::Active => "active".to_owned(),
             BranchStatus::LessWork if self.once_active == self.other.length => "dropped".to_owned(),
-            BranchStatus::LessWork if self.once_active == 0 => "never active on this node".to_owned(),
+            BranchStatus::LessWork if self.once_active == 0 => format!("never active on {}", self.node("this node")),
             BranchStatus::LessWork => format!("dropped; {} had been active", self.once_active),
             BranchStatus::EqualWork => "not active".to_owned(),
             BranchStatus::Downloading | BranchStatus::NotConnected => "pending".to_owned(),
             BranchStatus::Invalid => "invalid".to_owned(),
         };
         Caption { work: self.describe_work(&self.other), state: format!("the other branch: {state}") }
+    }
+
+    fn node<'a>(&'a self, unnamed: &'a str) -> &'a str {
+        self.node.as_deref().unwrap_or(unnamed)
     }
 
     /// Has as many decimals as it takes to tell the two sides apart.
@@ -172,6 +184,7 @@ impl Fork {
     /// Why the node follows the one side and not the other.
     pub fn reason(&self) -> String {
         let decider = self.root.height.saturating_add(self.active.length);
+        let node = self.node("this node");
 
         match self.standing {
             BranchStatus::LessWork if self.active.length <= self.other.length => format!(
@@ -182,14 +195,13 @@ impl Fork {
                 format!("With block {decider}, the active chain had more work.")
             }
             BranchStatus::EqualWork => {
-                "Both have equal work, so this node stays on the one that it had first. The next block decides."
-                    .to_owned()
+                format!("Both have equal work, so {node} stays on the one that it had first. The next block decides.")
             }
             BranchStatus::Downloading => {
-                "The other branch has more work, but this node lacks some of its blocks.".to_owned()
+                format!("The other branch has more work, but {node} lacks some of its blocks.")
             }
             BranchStatus::NotConnected => {
-                "The other branch has more work, but this node has not connected its blocks.".to_owned()
+                format!("The other branch has more work, but {node} has not connected its blocks.")
             }
             BranchStatus::Invalid => format!(
                 "Block {} of the other branch breaks a rule, or was marked as invalid manually. No work makes up for \
@@ -206,6 +218,7 @@ impl Fork {
 
     /// The sentences after the list of payments.
     pub fn remarks(&self) -> Vec<String> {
+        let node = self.node("This node");
         let mut remarks = Vec::new();
 
         if self.payments.iter().any(|listed| listed.fate.rival().is_some()) {
@@ -214,7 +227,7 @@ impl Fork {
         if self.payments.iter().any(|listed| !listed.fate.is_present() && !self.has_checked(listed)) {
             let first = self.root.height.saturating_add(self.once_active).next();
             remarks.push(format!(
-                "This node has never connected block {first} of the other branch, so payments from there on may be \
+                "{node} has never connected block {first} of the other branch, so payments from there on may be \
                  forged."
             ));
         }
@@ -222,7 +235,7 @@ impl Fork {
 
         if self.unread_blocks > 0 {
             let blocks = counted(self.unread_blocks, "block");
-            remarks.push(format!("This node could not look at the payments of {blocks}."));
+            remarks.push(format!("{node} could not look at the payments of {blocks}."));
         } else if self.payments.is_empty() {
             remarks.push("The other branch has no payments.".to_owned());
         }
@@ -243,7 +256,7 @@ impl Unlisted {
         if self.absent > 0 {
             let payments = counted(self.absent, "more payment");
             remarks.push(format!(
-                "The active chain and the mempool lack {payments}, for which this node has not searched a double spend."
+                "The active chain and the mempool lack {payments}, for which no double spend was searched."
             ));
         }
         if self.waiting > 0 {

@@ -13,6 +13,7 @@ fn side(length: u32, hashes: u64) -> Side {
 fn fork(standing: BranchStatus, active: Side, other: Side) -> Fork {
     let height = Height::new(19);
     Fork {
+        node: None,
         root: BlockLabel { height, hash: BlockHash::ZERO, payments: None, mined_by: None, reward_lock: None },
         once_active: other.length,
         active,
@@ -51,4 +52,13 @@ fn unread_blocks_may_have_payments() {
     let pending = Fork { unread_blocks: 3, ..fork(BranchStatus::Downloading, side(0, 0), side(3, 6)) };
     assert_eq!(pending.headline(), "After block 19: a pending branch of 3 blocks");
     assert_eq!(pending.remarks(), ["This node could not look at the payments of 3 blocks."]);
+}
+
+#[test]
+fn a_fork_names_its_node_among_several() {
+    let unseen = Fork { once_active: 0, unread_blocks: 1, ..fork(BranchStatus::LessWork, side(2, 4), side(1, 2)) };
+    let named = Fork { node: Some("node-3".to_owned()), ..unseen };
+
+    assert_eq!(named.other_caption().state, "the other branch: never active on node-3");
+    assert_eq!(named.remarks()[0], "node-3 could not look at the payments of 1 block.");
 }

@@ -65,6 +65,7 @@ pub(crate) async fn read(context: &Context) -> Result<Forks> {
     for comparison in comparisons {
         let followed = payments::follow(context, &mut search, &comparison.to_read).await?;
         newest.push(Fork {
+            node: None,
             root: label(context, comparison.root).await?,
             active: side(context, &comparison.active).await?,
             other: side(context, &comparison.other).await?,
