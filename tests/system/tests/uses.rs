@@ -80,7 +80,7 @@ fn first_guesses_that_only_read_are_answered() {
     user.sees("show #5", &["Block 5, mined by node-1"]);
     let root = format!("Merkle root  {}", user.json("show 5")["merkleroot"].as_str().unwrap());
     user.sees("show 5", &["Its header", &root]);
-    user.sees("show forks", &["This node has seen no fork"]);
+    user.sees("show forks", &["2 nodes have seen no fork"]);
     user.sees("wallet balance bob", &["1000.00000000 TALLY"]);
     user.sees("wallet utxos", &["100.00000000"]);
 

@@ -7,6 +7,7 @@ mod agreement;
 mod clocks;
 mod examples;
 mod finding;
+mod forks;
 mod outside_wallets;
 mod repeat;
 mod restore;

@@ -18,7 +18,7 @@ use tally_primitives::units::Height;
 use tally_process::tally::commands_in;
 use tally_process::terminal::has_unicode;
 use tally_rpc::chain::{BlockchainInfo, HeaderInfo};
-use tally_rpc::client::ClientError;
+use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
 use super::source::Source;
@@ -88,7 +88,7 @@ pub fn overview(source: &Source) -> Result<Shown> {
         next = header.previousblockhash;
     }
 
-    let node = source.local.as_ref().map_or(source.node.url(), |local| &local.name);
+    let node = source.name();
     let mut lines = Vec::from_iter(state.iter().map(|line| commands_in(line).into_owned()));
     if state.is_empty() {
         lines.push(format!("The chain of {} is at block {}.", chain.chain, chain.blocks));
@@ -163,13 +163,13 @@ fn describe_header(source: &Source, header: &HeaderInfo) -> Vec<String> {
 
 /// Empty if the node has only the header.
 fn transactions_of(source: &Source, hash: &BlockHash) -> Result<Vec<Transaction>> {
-    let block: Option<Block> = fetch(source, "getblock", &json!(hash))?;
+    let block: Option<Block> = fetch(&source.node, "getblock", &json!(hash))?;
     Ok(block.map(|block| block.transactions).unwrap_or_default())
 }
 
 /// Asks for something in hex. `None` if the node has pruned or dropped it.
-pub fn fetch<T: DeserializeOwned>(source: &Source, method: &str, id: &Value) -> Result<Option<T>> {
-    let hex: String = match source.node.call(method, vec![id.clone(), json!(0)]) {
+pub fn fetch<T: DeserializeOwned>(node: &Client, method: &str, id: &Value) -> Result<Option<T>> {
+    let hex: String = match node.call(method, vec![id.clone(), json!(0)]) {
         Err(ClientError::Rpc(error)) if matches!(error.code, MISC_ERROR | INVALID_ADDRESS_OR_KEY) => return Ok(None),
         answer => answer?,
     };

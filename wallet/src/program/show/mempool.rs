@@ -46,7 +46,7 @@ fn list(source: &Source, entries: &BTreeMap<Txid, MempoolEntry>) -> Result<Vec<S
     let clocks = source.clocks();
     let mut rows = Vec::new();
     for (txid, entry) in sorted.into_iter().take(MAX_ROWS) {
-        let transaction = fetch(source, "getrawtransaction", &json!(txid))?;
+        let transaction = fetch(&source.node, "getrawtransaction", &json!(txid))?;
         let payment = transaction.map(|transaction| summary(&transaction, &source.owners)).unwrap_or_default();
         rows.push([short(txid), clocks.age(NodeDate(entry.time)).short(), entry.rate().to_string(), payment]);
     }
@@ -68,7 +68,7 @@ fn marked_payments(source: &Source, queue: &MempoolQueue) -> Result<BTreeMap<Txi
 
     let mut transactions: Vec<Transaction> = Vec::new();
     for listed in queue.blocks.iter().flat_map(|block| &block.transactions) {
-        transactions.extend(fetch(source, "getrawtransaction", &json!(listed.txid))?);
+        transactions.extend(fetch(&source.node, "getrawtransaction", &json!(listed.txid))?);
     }
 
     let is_rush_hour = transactions.iter().any(|transaction| transaction.memo == CROWD_MEMO);

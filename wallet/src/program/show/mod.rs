@@ -3,7 +3,9 @@
 mod blocks;
 mod coins;
 mod forks;
+mod locate;
 mod mempool;
+mod nodes;
 mod query;
 mod raw;
 mod source;
@@ -16,7 +18,7 @@ use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use clap::Parser;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tally_local::testnet::{FindError, elsewhere};
 use tally_present::fate::Found;
 use tally_present::human::ShortId;
@@ -29,7 +31,8 @@ use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOU
 use tally_rpc::query::{Kind, Query, as_id};
 
 use super::wait::{WaitArgs, WaitError};
-use super::{Code, ProgramError};
+use super::{Code, Notices, ProgramError};
+use locate::{Located, locate};
 use source::{Source, SourceArgs};
 
 const MAX_ROWS: usize = 20;
@@ -129,7 +132,7 @@ fn other_testnets(error: &ShowError, words: &[OsString]) -> Option<String> {
 }
 
 fn run(args: &ShowArgs) -> Result<Shown> {
-    let source = Source::choose(&args.source)?;
+    let mut source = Source::choose(&args.source)?;
     let words = Vec::from_iter(args.what.iter().chain(&args.more_words).cloned());
     let address_of = |name: &str| source.testnet.as_ref()?.address_of(name);
     let query = query::read(&words, |name| address_of(name).is_some())?;
@@ -142,28 +145,41 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         return waiting::wait_for(source, id.as_deref(), args.waiting);
     }
 
-    let found = match query {
-        Query::Tip => Found::Block(source.node.best_block_hash()?),
-        Query::Search { text, kind } => search_for(kind, &source, &text)?,
+    let Located { found, notice } = match query {
+        Query::Tip => Located { found: Found::Block(source.node.best_block_hash()?), notice: None },
+        Query::Search { text, kind } => locate(&mut source, kind, &text)?,
         _ if args.raw => return Err(raw::needs_bytes()),
         Query::Overview => return blocks::overview(&source),
         Query::Mempool => return mempool::mempool(&source),
         Query::Forks => return forks::forks(&source),
         Query::Person(name) => match address_of(&name) {
             Some(address) => return coins::of_person(&source, &address, args.json),
-            None => search(&source, &name)?,
+            None => Located { found: search(&source, &name)?, notice: None },
         },
         Query::Raw(hex) => return raw::check(&source, &hex),
     };
-    if args.raw {
-        return raw::bytes_of(&source, &found);
-    }
 
+    let mut shown = show_found(&source, found, args)?;
+    if let Some(notice) = notice {
+        shown.json["node"] = json!(source.name());
+
+        // Programs read hex and JSON, so there the notice goes to standard error.
+        if args.raw || args.json {
+            Notices::default().note(notice);
+        } else {
+            shown.lines.insert(0, format!("{notice}\n"));
+        }
+    }
+    Ok(shown)
+}
+
+fn show_found(source: &Source, found: Found, args: &ShowArgs) -> Result<Shown> {
     match found {
-        Found::Block(hash) => blocks::block(&source, &hash),
-        Found::Transaction(txid) => transaction::whole(&source, &txid),
-        Found::Coin(coin) => transaction::coin(&source, coin),
-        Found::Address(address) => coins::of_address(&source, &address, args.json),
+        _ if args.raw => raw::bytes_of(source, &found),
+        Found::Block(hash) => blocks::block(source, &hash),
+        Found::Transaction(txid) => transaction::whole(source, &txid),
+        Found::Coin(coin) => transaction::coin(source, coin),
+        Found::Address(address) => coins::of_address(source, &address, args.json),
     }
 }
 
@@ -180,8 +196,11 @@ fn search_for(kind: Kind, source: &Source, text: &str) -> Result<Found> {
         }
         answer => answer?,
     };
+    choose(kind, text, &found)
+}
 
-    kind.choose(text, &found).cloned().map_err(|problem| {
+fn choose(kind: Kind, text: &str, found: &[Found]) -> Result<Found> {
+    kind.choose(text, found).cloned().map_err(|problem| {
         let list = Vec::from_iter(found.iter().map(Found::to_string));
         ShowError::NotFound(format!("{problem}:\n  {}", list.join("\n  ")))
     })

@@ -8,9 +8,9 @@ use tally_present::clocks::{Clocks, MachineTime};
 use tally_present::owners::Owners;
 use tally_primitives::params::Params;
 use tally_process::lines;
-use tally_rpc::client::{Auth, Client, Timeouts};
-use tally_rpc::cookie_scope::CookieScope;
+use tally_rpc::client::{Client, Timeouts};
 
+use super::nodes::{Node, client};
 use super::{Result, ShowError};
 use crate::files::network;
 use crate::policies::UnixTime;
@@ -20,7 +20,7 @@ use crate::program::{Notices, ProgramError};
 
 #[derive(Debug, Args)]
 pub struct SourceArgs {
-    /// Node of the local testnet, such as 3 or node-3 [default: the first that runs]
+    /// Node of the local testnet, such as 3 or node-3 [default: the first that runs; all for forks and ids]
     #[arg(long, conflicts_with_all = ["rpc", "credentials"])]
     node: Option<String>,
     /// Directory of the local testnet [default: found in this directory or its parents]
@@ -121,9 +121,26 @@ impl Source {
         let next = nodes.iter().position(|node| self.asks(node)).map_or(0, |index| index + 1);
 
         if let Some(local) = nodes.get(next).or(nodes.first()) {
-            self.node = client(local);
-            self.local = Some(local.clone());
+            self.change_to(local);
         }
+    }
+
+    pub(super) fn change_to(&mut self, local: &LocalNode) {
+        self.node = client(local);
+        self.local = Some(local.clone());
+    }
+
+    /// The node's name on the local testnet, or else its URL.
+    pub(super) fn name(&self) -> &str {
+        self.local.as_ref().map_or(self.node.url(), |local| &local.name)
+    }
+
+    /// The running nodes of the local testnet. Empty if the user has chosen a node, or the testnet has only one.
+    pub(super) fn all_nodes(&self) -> Vec<Node> {
+        if self.is_named || self.testnet.as_ref().and_then(LocalTestnet::node_count) == Some(1) {
+            return Vec::new();
+        }
+        self.candidates().into_iter().map(Node::new).collect()
     }
 
     fn candidates(&self) -> Vec<LocalNode> {
@@ -132,7 +149,7 @@ impl Source {
         nodes
     }
 
-    fn asks(&self, node: &LocalNode) -> bool {
+    pub(super) fn asks(&self, node: &LocalNode) -> bool {
         self.local.as_ref().is_some_and(|local| local.name == node.name)
     }
 
@@ -151,8 +168,4 @@ impl Source {
         let node = endpoint.client(Timeouts::default()).telling(lines::say);
         Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })
     }
-}
-
-fn client(node: &LocalNode) -> Client {
-    Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).with_cookie_scope(CookieScope::OwnNode)
 }

@@ -19,6 +19,7 @@ const TURN_LIMIT: Duration = Duration::from_secs(3);
 
 pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Result<Shown> {
     let start = Instant::now();
+    let first_node = source.name().to_owned();
     let txid = find(&mut source, what.ok_or_else(needs_transaction)?, args, start)?;
 
     let testnet = source.testnet.clone();
@@ -40,7 +41,12 @@ pub fn wait_for(mut source: Source, what: Option<&str>, args: WaitArgs) -> Resul
             Err(error) => Err(wait::unknown(error)),
         }
     });
-    transaction::whole(&source, &confirmed.map_err(|source| ShowError::Wait { txid, source })?.txid)
+    let confirmed = confirmed.map_err(|source| ShowError::Wait { txid, source })?;
+
+    if source.name() != first_node {
+        Notices::default().note(format_args!("this is the view of {}, not of {first_node}", source.name()));
+    }
+    transaction::whole(&source, &confirmed.txid)
 }
 
 /// The transaction that the user means. A whole id needs no node that knows it.

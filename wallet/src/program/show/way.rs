@@ -1,19 +1,13 @@
 //! The way of a transaction through the local testnet: when each node heard of it, and from whom.
 
-use std::thread;
-use std::time::Duration;
-
 use serde::Serialize;
 use serde_json::json;
-use tally_local::testnet::{LocalNode, LocalTestnet};
+use tally_local::testnet::LocalTestnet;
 use tally_present::fate::TransactionFate;
 use tally_primitives::units::Height;
-use tally_process::threads;
-use tally_rpc::client::{Auth, Client, Timeouts};
 use tally_rpc::network::Arrival;
 
-/// A frozen node must not hold up the picture for long.
-const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_secs(2), call: Duration::from_secs(2) };
+use super::nodes::{Node, in_parallel};
 
 #[derive(Debug, Serialize)]
 pub struct Hop {
@@ -38,21 +32,13 @@ struct Memory {
 
 /// Asks every running node. Empty if none remembers the transaction.
 pub fn trace(testnet: &LocalTestnet, fate: &TransactionFate) -> Vec<Hop> {
-    let remembered =
-        |node: &LocalNode| ask(node, fate).unwrap_or_else(|| Memory { name: node.name.clone(), ..Memory::default() });
-    let nodes = testnet.nodes().unwrap_or_default();
-
-    // At the same time, so that several frozen nodes take no longer than one.
-    let memories: Vec<Memory> = thread::scope(|scope| {
-        let asked: Vec<_> = nodes.iter().map(|node| threads::beside(scope, move || remembered(node))).collect();
-        asked.into_iter().filter_map(|thread| thread.join().ok()).collect()
-    });
+    let nodes = testnet.nodes().unwrap_or_default().into_iter().map(Node::new);
+    let memories =
+        in_parallel(nodes, |node| ask(&node, fate).unwrap_or(Memory { name: node.local.name, ..Memory::default() }));
     hops(&memories)
 }
 
-fn ask(node: &LocalNode, fate: &TransactionFate) -> Option<Memory> {
-    let auth = Auth::CookieFile(node.cookie.clone());
-    let client = Client::with_timeouts(&node.rpc, auth, TIMEOUTS).trusting_node_in(&node.dir);
+fn ask(Node { local, client }: &Node, fate: &TransactionFate) -> Option<Memory> {
     let node_id = client.network_info().ok()?.node_id;
 
     let mut ids = vec![json!(fate.txid)];
@@ -60,7 +46,7 @@ fn ask(node: &LocalNode, fate: &TransactionFate) -> Option<Memory> {
     // A node that gives no answer here may still be the sender of others.
     let arrivals: Vec<Option<Arrival>> = client.call("getarrivals", vec![json!(ids)]).unwrap_or_default();
     let arrival = |index: usize| arrivals.get(index).cloned().flatten();
-    Some(Memory { name: node.name.clone(), node_id, transaction: arrival(0), block: arrival(1) })
+    Some(Memory { name: local.name.clone(), node_id, transaction: arrival(0), block: arrival(1) })
 }
 
 fn hops(memories: &[Memory]) -> Vec<Hop> {
