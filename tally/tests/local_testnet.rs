@@ -99,7 +99,7 @@ fn all_programs_find_it_from_a_subdirectory() {
 }
 
 #[test]
-fn the_wallet_names_a_node_as_rpc_does() {
+fn all_programs_name_a_node_alike() {
     let root = directory_below_no_testnet();
     let shell = Shell::at(root.path());
     shell.check("wallet --node 1 balance", 5, "there is no local testnet");
@@ -110,7 +110,7 @@ fn the_wallet_names_a_node_as_rpc_does() {
     shell.check("wallet --node 1 balance --rpc 1", 2, "leave out --rpc");
     shell.check("wallet --node 1 balance --network devnet", 2, "this wallet uses the network devnet");
 
-    let commands = ["wallet balance", "testnet rpc getblockcount"];
+    let commands = ["wallet balance", "show", "testnet rpc getblockcount"];
     for command in commands {
         shell.check(&format!("{command} --node 2"), 2, "this network has no node-2; its nodes are node-1");
     }

@@ -19,7 +19,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use serde_json::{Value, json};
-use tally_local::testnet::{FindError, elsewhere};
+use tally_local::testnet::{FindError, NodeError, elsewhere};
 use tally_present::fate::Found;
 use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
@@ -86,8 +86,8 @@ enum ShowError {
     Usage(String),
     #[error("{0}")]
     NotFound(String),
-    #[error("{name} does not run: the local testnet runs {running}")]
-    NoSuchNode { name: String, running: String },
+    #[error(transparent)]
+    NamedNode(NodeError),
     #[error("transaction {txid} is not confirmed: {source}")]
     Wait { txid: Txid, source: WaitError },
     #[error("cannot print the result: {0}")]
@@ -107,7 +107,7 @@ pub fn main(args: &ShowArgs, words: &[OsString]) -> ExitCode {
     let message = error.to_string();
     match message.strip_suffix('.').filter(|_| matches!(error, ShowError::NotFound(_)) && io::stderr().is_terminal()) {
         Some(sentences) => fail_with_sentences(sentences),
-        None => lines::failure(&message, other_testnets(&error, words).as_deref().or(error.hint())),
+        None => lines::failure(&message, other_testnets(&error, words).or(error.hint()).as_deref()),
     }
     ExitCode::from(error.exit_code() as u8)
 }
@@ -234,31 +234,41 @@ fn print(shown: &Shown, as_json: bool) -> Result<()> {
     }
 }
 
+impl From<NodeError> for ShowError {
+    fn from(error: NodeError) -> ShowError {
+        match error {
+            NodeError::Testnet(error) => ShowError::Testnet(error),
+            error => ShowError::NamedNode(error),
+        }
+    }
+}
+
 impl ShowError {
     fn exit_code(&self) -> Code {
         match self {
-            Self::Usage(_) => Code::Usage,
+            Self::Usage(_) | Self::NamedNode(NodeError::Unknown { .. }) => Code::Usage,
             Self::NotFound(_) | Self::Output(_) | Self::Node(ClientError::BadAnswer { .. }) => Code::Failure,
             Self::Wait { .. } => Code::NotConfirmed,
             Self::Testnet(_)
-            | Self::NoSuchNode { .. }
+            | Self::NamedNode(_)
             | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => Code::Unreachable,
             Self::Node(_) => Code::Refused,
             Self::Wallet(error) => error.exit_code(),
         }
     }
 
-    fn hint(&self) -> Option<&'static str> {
-        Some(match self {
+    fn hint(&self) -> Option<String> {
+        let hint = match self {
             Self::Testnet(_) | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => {
                 "name another node with --network NAME, or with --rpc URL --cookie FILE"
             }
-            Self::NoSuchNode { .. } => "`testnet start NODE` starts a node that is down",
+            Self::NamedNode(error) => return error.hint(),
             Self::Node(ClientError::Unauthorized { .. }) => "give --cookie, --rpc-user, --token-file or --certificate",
             Self::Node(ClientError::Rpc(error)) if error.code == METHOD_NOT_FOUND => {
                 "the node is older than this program: upgrade it, or use its explorer"
             }
             _ => return None,
-        })
+        };
+        Some(hint.to_owned())
     }
 }

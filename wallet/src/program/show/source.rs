@@ -87,14 +87,11 @@ impl Source {
     }
 
     fn local(testnet: LocalTestnet, wanted: Option<&str>) -> Result<Source> {
-        let nodes = testnet.nodes()?;
-        let name = wanted.map(|text| format!("node-{}", text.trim_start_matches("node").trim_start_matches('-')));
-        let Some(local) = nodes.iter().find(|node| name.as_ref().is_none_or(|name| *name == node.name)) else {
-            let running = nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
-            return Err(ShowError::NoSuchNode { name: name.unwrap_or_default(), running });
+        let local = match wanted {
+            Some(typed) => testnet.node_named(typed)?,
+            None => testnet.first_node()?,
         };
 
-        let local = local.clone();
         let is_named = wanted.is_some();
         Ok(Source {
             node: client(&local),
