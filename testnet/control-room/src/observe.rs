@@ -284,6 +284,7 @@ impl<'a> Session<'a> {
         if !self.has_read_earlier_payments {
             self.ask_for_earlier_payments()?;
         }
+        self.ask_what_is_lost()?;
         self.ask_who_pays()
     }
 
@@ -301,6 +302,21 @@ impl<'a> Session<'a> {
                 model.reported(*kind, id, sender, self.observer.index, now_ms);
             }
         });
+        Ok(())
+    }
+
+    fn ask_what_is_lost(&self) -> Result<(), Over> {
+        let node = self.observer.index;
+        while let Some(payment) = self.update(|model, _| model.dropped_payment(node))? {
+            match self.client.transaction_fate(&payment.txid, None) {
+                Ok(fate) if fate.status.is_lost() => {
+                    self.update(|model, _| model.payments.mark_lost(node, &payment.txid))?
+                }
+                // An error of the method means that this node has never seen the payment.
+                Ok(_) | Err(ClientError::Rpc(_)) => {}
+                Err(_) => return Err(Over),
+            }
+        }
         Ok(())
     }
 

@@ -273,7 +273,7 @@ pub struct PaymentView {
     pub size: u32,
     /// The nodes that have it in their mempools.
     pub nodes: Vec<usize>,
-    /// The nodes that removed it for another transaction with the same coin. They remember it until they stop.
+    /// The nodes that say that it has lost against another transaction. That no node has it does not prove this.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_at: Vec<usize>,
     /// The height of its block in the best chain.

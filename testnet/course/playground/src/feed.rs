@@ -54,8 +54,20 @@ impl Stage {
         for node in std::mem::take(&mut self.changed) {
             self.report(play, node);
         }
+        self.mark_lost_payments(play);
         self.show_rules(play);
         self.model.check_missions(play.date_ms(play.now_ms()));
+    }
+
+    fn mark_lost_payments(&mut self, play: &Play) {
+        for index in 0..self.nodes {
+            let Some(node) = play.world().node(index) else { continue };
+            while let Some(payment) = self.model.dropped_payment(index) {
+                if inside::lacks_coin_of(node, &payment) {
+                    self.model.payments.mark_lost(index, &payment.txid);
+                }
+            }
+        }
     }
 
     /// Each block may move a change of the rules on.

@@ -11,7 +11,7 @@ use tally_node_core::node::peers::peer::{Direction, PeerInfo};
 use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
 use tally_primitives::hash::{BlockHash, LockHash};
-use tally_primitives::transaction::Transaction;
+use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 use tally_sim::network::address::{PORT, host_at};
 use tally_sim::play::Play;
@@ -19,6 +19,7 @@ use tally_sim::play::actions::{no_such_node, node_down};
 use tally_sim::world::World;
 use tally_sim::world::news::{Letter, Refused, Way};
 use tally_testnet_core::refusal::Refusal;
+use tally_ui::model::PaymentView;
 use tally_ui::view_model::Described;
 use tally_wire::Message;
 
@@ -57,6 +58,17 @@ pub(crate) fn look(play: &Play, index: usize) -> Result<Value, Refusal> {
         "peers": node.peers(play.began_at()).filter(|peer| peer.ready).map(|found| peer(play, &found)).collect::<Vec<_>>(),
         "messages": messages.collect::<Vec<_>>(),
     }))
+}
+
+/// Whether a payment of a dropped block spends a coin that the node no longer has. A simulated node has no index of
+/// transactions, so it cannot say who has taken the coin.
+pub(crate) fn lacks_coin_of(node: &Node, payment: &PaymentView) -> bool {
+    let chain = node.chain();
+    let Some(block) = payment.blocks.iter().find_map(|hash| chain.block(hash).ok()?) else { return false };
+    let Some(transaction) = block.transactions.iter().find(|each| each.txid() == payment.txid) else { return false };
+
+    let is_missing = |coin: &OutPoint| matches!(chain.coin(coin), Ok(None)) && node.mempool().output(coin).is_none();
+    transaction.inputs.iter().any(|input| is_missing(&input.outpoint))
 }
 
 /// The last blocks of the node's chain, the newest first.

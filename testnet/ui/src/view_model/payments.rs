@@ -30,6 +30,8 @@ pub struct Payments {
     /// Those whose parties a node was asked for.
     asked: BTreeSet<Txid>,
     asked_ms: u64,
+    /// The nodes that were asked what has become of a payment, since the blocks last changed.
+    asked_for_status: BTreeMap<Txid, BTreeSet<usize>>,
     kept: VecDeque<Txid>,
     /// Those that nodes accepted since the model was created, without payments of chance.
     wanted: BTreeSet<Txid>,
@@ -129,6 +131,8 @@ impl Payments {
     /// Looks for the payments' blocks. The event of a payment may come later than that of its block, so call it for new
     /// payments too.
     pub(super) fn follow(&mut self, tree: &Tree) {
+        self.asked_for_status.clear();
+
         let lowest = tree.best_chain().last().map_or(Height::GENESIS, |block| block.view.height);
         for payment in &mut self.list {
             // Its block is older than the part of the chain that we remember.
@@ -138,6 +142,7 @@ impl Payments {
             let (height, blocks) = (tree.height_of(&payment.txid), tree.blocks_with(&payment.txid));
             if payment.height != height || payment.blocks != blocks {
                 (payment.height, payment.blocks) = (height, blocks);
+                payment.lost_at.retain(|_| height.is_none());
                 self.changed.insert(payment.txid);
             }
         }
@@ -165,6 +170,14 @@ impl Payments {
         asked.insert(txid);
         *asked_ms = now_ms;
         Some(txid)
+    }
+
+    /// Call this when a node says that a [dropped payment](ViewModel::dropped_payment) is lost.
+    pub fn mark_lost(&mut self, node: usize, txid: &Txid) {
+        if let Some(payment) = self.find(txid).filter(|payment| is_unexplained(payment)) {
+            payment.lost_at.push(node);
+            self.changed.insert(*txid);
+        }
     }
 
     /// Learns who owns the addresses of a payment. Call it before [`Payments::decoded`].
@@ -241,8 +254,25 @@ fn has_stranger(payment: &&PaymentView) -> bool {
     payment.from.is_none() || payment.to.is_none()
 }
 
+/// Whether a block has had the payment, the best chain and the mempools lack it, and no node has said why.
+fn is_unexplained(payment: &PaymentView) -> bool {
+    !payment.blocks.is_empty() && payment.height.is_none() && payment.nodes.is_empty() && payment.lost_at.is_empty()
+}
+
 /// What concerns the nodes and the blocks too.
 impl ViewModel {
+    /// A payment of a dropped block, about which this node should be asked what has become of it. Each node on the best
+    /// chain is asked once for each new block, because only some nodes may have seen the dropped one.
+    pub fn dropped_payment(&mut self, node: usize) -> Option<PaymentView> {
+        if self.nodes.get(node)?.tip? != self.tree.best()?.view.hash {
+            return None;
+        }
+
+        let Payments { list, asked_for_status, .. } = &mut self.payments;
+        let mut unexplained = list.iter().filter(|payment| is_unexplained(payment));
+        unexplained.find(|payment| asked_for_status.entry(payment.txid).or_default().insert(node)).cloned()
+    }
+
     pub fn accepted(&mut self, node: usize, txid: Txid, fee: Amount, size: u32, now_ms: u64) {
         let seen_ms = self.gossip.arrived(PulseKind::Payment, &txid.to_string(), node, now_ms);
         let is_new = self.payments.find(&txid).is_none();

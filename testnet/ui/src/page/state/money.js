@@ -139,10 +139,11 @@ function underWay(payment, model, dropped, isComing) {
     if (current.txid !== payment.txid)
         return lost(current.fee > payment.fee ? say("payment.replaced") : say("payment.not-needed"));
     if (payment.gone === "replaced") return lost(say("payment.replaced"));
+    if (["evicted", "expired"].includes(payment.gone)) return lost(say("payment.forgotten"));
     // A payment whose block was dropped waits again, unless its coin was spent in the meantime. That is what an
     // attacker does.
-    if (["evicted", "expired"].includes(payment.gone)) return lost(say("payment.forgotten"));
-    if (dropped !== undefined) return lost(say("payment.lost", { height: dropped, who: person(payment.from) }));
+    if (dropped !== undefined && payment.lost_at?.length > 0)
+        return lost(say("payment.lost", { height: dropped, who: person(payment.from) }));
     if (payment.gone === "conflict") return lost(say("payment.conflict", { who: person(payment.from) }));
     return lost(say("payment.gone"));
 }

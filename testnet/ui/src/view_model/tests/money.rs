@@ -333,3 +333,28 @@ fn a_payment_of_max_shows_its_amount() {
         assert_eq!(model.snapshot(START_MS).payments[0].amount, Some(Amount::from_notches(99)), "{is_told_first}");
     }
 }
+
+#[test]
+fn only_a_node_calls_a_dropped_payment_lost() {
+    let mut model = model();
+    let txid = Txid::from_bytes([50; 32]);
+    let asked = |model: &mut ViewModel, node| model.dropped_payment(node).map(|payment| payment.txid);
+
+    let dropped = described(1, Some(0), 1, None);
+    model.accepted(0, txid, Amount::ZERO, 1, START_MS);
+    spread(&mut model, &Described { txids: vec![Txid::default(), txid], ..dropped }, &[0], START_MS);
+    model.removed(0, &txid, RemovalReason::Confirmed);
+    assert_eq!(asked(&mut model, 0), None, "the best chain has it");
+
+    spread(&mut model, &described(2, Some(0), 1, None), &[1], START_MS + 1);
+    spread(&mut model, &described(3, Some(2), 2, None), &[1], START_MS + 2);
+    assert_eq!(asked(&mut model, 0), None, "this node still follows the block");
+    assert_eq!(asked(&mut model, 1), Some(txid));
+    assert_eq!(asked(&mut model, 1), None, "it is asked once for each block");
+    assert!(model.snapshot(START_MS).payments[0].lost_at.is_empty());
+
+    model.tip(0, hash(3), Height::new(2), 1);
+    assert_eq!(asked(&mut model, 0), Some(txid));
+    model.payments.mark_lost(0, &txid);
+    assert_eq!(model.snapshot(START_MS).payments[0].lost_at, [0]);
+}

@@ -171,6 +171,16 @@ test("the last screen says how the race ended", async () => {
     }
 });
 
+test("a dropped payment is lost only if a node says so", async () => {
+    const { model: known } = await modelOf(state({ nodes: 2, height: 3 }));
+    known.apply({ type: "block", block: block(2, "b", "a") });
+    known.look();
+    const said = (nodes) => whereIs({ ...PAYMENT, blocks: ["b2"], height: null, lost_at: nodes }, known, known.picture);
+
+    assert.equal(said([]).text, "no node has it any more");
+    assert.match(said([1]).text, /^lost with block 2/);
+});
+
 test("a payment waits until its block is drawn", async () => {
     const { model: known } = await modelOf(state({ nodes: 2, height: 1 }));
     const said = (...events) => {
