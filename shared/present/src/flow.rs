@@ -62,6 +62,12 @@ pub fn roles(transaction: &Transaction) -> Vec<Role> {
     transaction.outputs.iter().map(role).collect()
 }
 
+/// The lock to which a coinbase pays most. Nobody has mined the initial coins of the genesis block.
+pub fn reward_lock(coinbase: &Transaction, height: Height) -> Option<LockHash> {
+    let largest = coinbase.outputs.iter().max_by_key(|output| output.value);
+    largest.filter(|_| height > Height::GENESIS).map(|output| output.lock)
+}
+
 /// What a transaction pays: its outputs without the change. If all of them return to the payer, they all count.
 pub fn paid(transaction: &Transaction) -> Amount {
     let roles = roles(transaction);

@@ -58,6 +58,16 @@ pub fn beside<'scope, T: Send + 'scope>(
     }
 }
 
+/// Does the work for all items at the same time, so that several that hang take no longer than one. The results keep
+/// the order of the items. A panic of the work goes on in the caller.
+pub fn in_parallel<T: Send, R: Send>(items: impl IntoIterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+    let work = &work;
+    thread::scope(|scope| {
+        let tasks = Vec::from_iter(items.into_iter().map(|item| beside(scope, move || work(item))));
+        tasks.into_iter().map(|task| task.join().unwrap_or_else(|cause| panic::resume_unwind(cause))).collect()
+    })
+}
+
 /// A refused thread drops its closure. With a clone of this one, the caller can still do the work.
 fn at_most_once<T>(work: impl FnOnce() -> T + Send) -> impl Fn() -> Option<T> + Clone + Send {
     let slot = Arc::new(Mutex::new(Some(work)));

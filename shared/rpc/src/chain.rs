@@ -294,7 +294,15 @@ pub struct ChainTip {
     pub status: ChainTipStatus,
 }
 
-/// What a node knows about a branch.
+impl ChainTip {
+    /// Whether it competes with an active chain of this height. Valid headers above the tip do not: the node is only
+    /// catching up.
+    pub fn is_fork(&self, active_height: Height) -> bool {
+        self.status == ChainTipStatus::Invalid || self.height.checked_sub_blocks(self.branchlen) < Some(active_height)
+    }
+}
+
+/// Bitcoin Core's word for how far a node has checked a branch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ChainTipStatus {

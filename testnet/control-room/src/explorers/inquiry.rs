@@ -6,14 +6,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use tally_net::network::NodeState;
 use tally_net::nodes::client_with;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::sync::lock;
-use tally_process::threads;
+use tally_process::threads::in_parallel;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::{Client, ClientError};
 use tally_ui::model::NodeView;
@@ -112,20 +111,14 @@ impl Inquiry {
 
 /// The names of the nodes whose explorers have a page, such as `block/7` or `search?q=1e6f`. `token` opens closed ones.
 pub fn nodes_with_page(nodes: &[NodeState], path: &str, token: Option<&str>) -> Vec<String> {
-    in_parallel(nodes, |node| {
+    let names = in_parallel(nodes, |node| {
         let url = format!("http://{}/{path}", local_explorer(node).ok()?);
         let status = request_to_node(&url, token, TIME_LIMIT).call().ok()?.status();
 
         // A search redirects to what it has found.
         (status.is_success() || status.is_redirection()).then(|| node.name.clone())
-    })
-}
-
-fn in_parallel<T: Send>(nodes: &[NodeState], ask: impl Fn(&NodeState) -> Option<T> + Sync) -> Vec<T> {
-    thread::scope(|scope| {
-        let tasks = Vec::from_iter(nodes.iter().map(|node| threads::beside(scope, || ask(node))));
-        tasks.into_iter().filter_map(|task| task.join().ok()?).collect()
-    })
+    });
+    names.into_iter().flatten().collect()
 }
 
 fn compare_forks(hub: &Hub, own: &NodeState, others: &[NodeState]) -> Option<Leads> {
@@ -140,7 +133,7 @@ fn compare_forks(hub: &Hub, own: &NodeState, others: &[NodeState]) -> Option<Lea
         deadline: Instant::now() + TIME_LIMIT,
     };
     let mut leads = Leads::default();
-    for other in others {
+    for other in others.into_iter().flatten() {
         if other.diverging_tip.is_some_and(|tip| known.lacks(tip)) {
             leads.on_other_branch.push(other.node.clone());
         }
@@ -180,10 +173,8 @@ impl Branches {
         let active = active_tip(&tips)?;
         let is_ahead = active.height > own.height && client.block_hash(own.height).ok()? == own.hash;
 
-        // Valid headers above the tip are not a fork. The node is only catching up.
-        let forks = tips.iter().filter(|tip| {
-            tip.status == ChainTipStatus::Invalid || tip.height.checked_sub_blocks(tip.branchlen) < Some(active.height)
-        });
+        let forks = tips.iter().filter(|tip| tip.is_fork(active.height));
+
         Some(Branches {
             node: node.name.clone(),
             diverging_tip: (!is_ahead).then_some(active.hash),

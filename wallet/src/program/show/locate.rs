@@ -3,10 +3,11 @@
 
 use serde_json::json;
 use tally_present::fate::Found;
+use tally_process::threads::in_parallel;
 use tally_rpc::client::Client;
 use tally_rpc::query::Kind;
 
-use super::nodes::{Node, WORK_LIMIT, in_parallel, list};
+use super::nodes::{Node, WORK_LIMIT, list};
 use super::source::Source;
 use super::{Result, ShowError, choose, search_for};
 

@@ -1,10 +1,8 @@
-//! Asks several nodes of the local testnet at once, and names them in sentences.
+//! Clients for asking several nodes of the local testnet at once, and their names in sentences.
 
-use std::thread;
 use std::time::Duration;
 
 use tally_local::testnet::LocalNode;
-use tally_process::threads;
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::cookie_scope::CookieScope;
 
@@ -33,18 +31,6 @@ impl Node {
 
 pub(super) fn client(node: &LocalNode) -> Client {
     Client::new(&node.rpc, Auth::CookieFile(node.cookie.clone())).with_cookie_scope(CookieScope::OwnNode)
-}
-
-/// Asks all at the same time, so that several frozen nodes take no longer than one. The answers keep their order.
-pub(super) fn in_parallel<T: Send, Answer: Send>(
-    asked: impl IntoIterator<Item = T>,
-    ask: impl Fn(T) -> Answer + Sync,
-) -> Vec<Answer> {
-    let ask = &ask;
-    thread::scope(|scope| {
-        let tasks = Vec::from_iter(asked.into_iter().map(|one| threads::beside(scope, move || ask(one))));
-        tasks.into_iter().filter_map(|task| task.join().ok()).collect()
-    })
 }
 
 /// `node-1, node-3 and node-5 to node-30`.

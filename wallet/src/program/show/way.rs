@@ -5,9 +5,10 @@ use serde_json::json;
 use tally_local::testnet::LocalTestnet;
 use tally_present::fate::TransactionFate;
 use tally_primitives::units::Height;
+use tally_process::threads::in_parallel;
 use tally_rpc::network::Arrival;
 
-use super::nodes::{Node, in_parallel};
+use super::nodes::Node;
 
 #[derive(Debug, Serialize)]
 pub struct Hop {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use tally_node_core::chain::index::Entry;
+use tally_present::flow;
 use tally_present::forks::BlockLabel;
 use tally_present::miner_name::MinerName;
 use tally_primitives::block::Block;
@@ -62,10 +63,7 @@ pub(crate) async fn summary(context: &Context, id: BlockId) -> Result<Option<Sum
 
 impl Summary {
     fn of(block: &Block, height: Height) -> Summary {
-        // The outputs of the genesis block are the network's initial allocations. Nobody mined them.
         let coinbase = block.transactions.first();
-        let mined = coinbase.filter(|_| height > Height::GENESIS);
-        let reward = mined.and_then(|coinbase| coinbase.outputs.iter().max_by_key(|output| output.value));
         let inputs = block.transactions.iter().skip(1).flat_map(|payment| &payment.inputs);
 
         Summary {
@@ -73,7 +71,7 @@ impl Summary {
             size: block.encoded_size(),
             payments: block.transactions.len().saturating_sub(1),
             miner_name: coinbase.and_then(MinerName::of_coinbase),
-            reward_lock: reward.map(|output| output.lock),
+            reward_lock: coinbase.and_then(|coinbase| flow::reward_lock(coinbase, height)),
             first_coins: inputs.take(FIRST_COINS).map(|input| input.outpoint).collect(),
         }
     }

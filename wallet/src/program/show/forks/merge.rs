@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use tally_present::forks::{Fork, Side};
 use tally_present::status::BranchStatus;
 use tally_primitives::hash::BlockHash;
+use tally_process::threads::in_parallel;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 
 use super::seen::SeenFork;
 use super::split;
 use super::view::View;
-use crate::program::show::nodes::in_parallel;
 
 /// As many as one node describes.
 const MAX_FORKS: usize = 10;

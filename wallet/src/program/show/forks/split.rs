@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
+use tally_present::flow;
 use tally_present::forks::{BlockLabel, Fork, Side, Unlisted};
 use tally_present::miner_name::MinerName;
 use tally_present::status::BranchStatus;
@@ -74,13 +75,11 @@ fn label(client: &Client, height: Height) -> Result<BlockLabel> {
     let block: Option<Block> = fetch(client, "getblock", &json!(hash))?;
 
     let coinbase = block.as_ref().and_then(|block| block.transactions.first());
-    let mined = coinbase.filter(|_| height > Height::GENESIS);
-    let reward = mined.and_then(|coinbase| coinbase.outputs.iter().max_by_key(|output| output.value));
     Ok(BlockLabel {
         height,
         hash,
         payments: block.as_ref().map(|block| block.transactions.len().saturating_sub(1)),
         mined_by: coinbase.and_then(MinerName::of_coinbase),
-        reward_lock: reward.map(|output| output.lock),
+        reward_lock: coinbase.and_then(|coinbase| flow::reward_lock(coinbase, height)),
     })
 }

@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 use tally_present::forks::{Fork, Forks};
 use tally_primitives::hash::BlockHash;
-use tally_rpc::chain::{ChainTip, ChainTipStatus, HeaderInfo};
+use tally_process::threads::in_parallel;
+use tally_rpc::chain::{ChainTip, HeaderInfo};
 use tally_rpc::client::ClientError;
 
-use crate::program::show::nodes::{Node, WORK_LIMIT, in_parallel};
+use crate::program::show::nodes::{Node, WORK_LIMIT};
 
 /// An old chain has thousands of stale branches. Only the highest ones are compared between the nodes.
 const MAX_COMPARED: usize = 50;
@@ -48,7 +49,7 @@ impl View {
     fn ask(node: Node) -> Result<View, ClientError> {
         let client = &node.client;
         let tip = client.header(&client.best_block_hash()?)?;
-        let ends = client.chain_tips()?.into_iter().filter(|end| competes_with(end, &tip));
+        let ends = client.chain_tips()?.into_iter().filter(|end| end.is_fork(tip.height));
         let ends = ends.map(|end| (end.hash, end)).collect();
 
         let mut forks: Forks = client.call_within(WORK_LIMIT, "getforks", Vec::new())?;
@@ -84,15 +85,5 @@ impl View {
     /// The node's own description of the branch that ends with this block.
     pub(super) fn fork_to(&self, end: &BlockHash) -> Option<&Fork> {
         self.forks.newest.iter().find(|fork| fork.other.blocks.last().is_some_and(|block| block.hash == *end))
-    }
-}
-
-/// Valid headers above the tip are not a fork. The node is only catching up.
-fn competes_with(end: &ChainTip, tip: &HeaderInfo) -> bool {
-    let root_height = end.height.get().saturating_sub(end.branchlen);
-    match end.status {
-        ChainTipStatus::Active => false,
-        ChainTipStatus::Invalid => true,
-        _ => root_height < tip.height.get(),
     }
 }
