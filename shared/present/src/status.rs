@@ -32,23 +32,23 @@ impl BranchStatus {
         matches!(self, BranchStatus::LessWork | BranchStatus::Invalid)
     }
 
-    /// Where a block of such a branch is, and why. The text continues "The block is …".
+    /// Where a block of such a branch is, and why.
     pub fn describe_block(self) -> &'static str {
         match self {
-            BranchStatus::Active => "in the active chain",
-            BranchStatus::LessWork => "not in the active chain: another chain has more work",
+            BranchStatus::Active => "In the active chain",
+            BranchStatus::LessWork => "Not in the active chain: another chain has more work",
             BranchStatus::EqualWork => {
-                "not in the active chain: both chains have equal work, and this node got the other one first. The next \
+                "Not in the active chain: both chains have equal work, and this node got the other one first. The next \
                  block decides"
             }
             BranchStatus::Downloading => {
-                "not in the active chain: its chain has more work, but this node is still downloading the blocks"
+                "Not in the active chain: its chain has more work, but this node is still downloading the blocks"
             }
             BranchStatus::NotConnected => {
-                "not in the active chain: its chain has more work, but this node has not connected the blocks"
+                "Not in the active chain: its chain has more work, but this node has not connected the blocks"
             }
             BranchStatus::Invalid => {
-                "invalid: it or one of its ancestors breaks a rule, or was marked as invalid manually"
+                "Invalid: this block or one of its ancestors breaks a rule, or was marked as invalid manually"
             }
         }
     }

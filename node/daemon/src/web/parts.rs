@@ -475,15 +475,15 @@ const MAX_COINS: usize = 8;
 
 /// Draws a few transactions as the coins that they pay, and many as tiles. Each is a link to its transaction. `block`
 /// is needed if that is not in the active chain.
-pub(super) fn drawing(pieces: &Pieces, state: CoinState, block: Option<&BlockHash>) -> Markup {
+pub(super) fn drawing(pieces: &Pieces, state: CoinState) -> Markup {
     html! {
         @if pieces.first.len() > MAX_COINS {
-            (mosaic(pieces, block))
+            (mosaic(pieces))
             p.faint { "Each tile is a payment, and its area is the payment's size. The stronger the colour, the higher the fee rate." }
         } @else {
             p.payments {
                 @for piece in &pieces.first {
-                    a href=(transaction_path(&piece.txid, block)) title=(about(piece)) {
+                    a href=(transaction_path(&piece.txid, None)) title=(about(piece)) {
                         (flow::coin(piece.paid, state, false)) span { (piece.parties.as_deref().unwrap_or("a payment of")) " " (piece.paid.short()) " TALLY" }
                     }
                 }
@@ -493,7 +493,7 @@ pub(super) fn drawing(pieces: &Pieces, state: CoinState, block: Option<&BlockHas
 }
 
 /// A squarified treemap. The area of a tile is the transaction's size, and its colour shows the fee rate.
-fn mosaic(Pieces { first: pieces, rest }: &Pieces, block: Option<&BlockHash>) -> Markup {
+fn mosaic(Pieces { first: pieces, rest }: &Pieces) -> Markup {
     let mut sizes: Vec<usize> = pieces.iter().map(|piece| piece.size).collect();
     sizes.extend(Some(*rest).filter(|rest| *rest > 0));
     let tiles = tiles(&sizes, Tile { x: 0.0, y: 0.0, width: WIDTH, height: HEIGHT });
@@ -502,7 +502,7 @@ fn mosaic(Pieces { first: pieces, rest }: &Pieces, block: Option<&BlockHash>) ->
             @for (index, tile) in tiles.iter().enumerate() {
                 @match pieces.get(index) {
                     Some(piece) => {
-                        a href=(transaction_path(&piece.txid, block)) {
+                        a href=(transaction_path(&piece.txid, None)) {
                             (rectangle(tile, &format!("tile s{}", strength(piece.rate))))
                             title { (about(piece)) }
                         }

@@ -105,7 +105,7 @@ fn describe_status(source: &Source, fate: &TransactionFate) -> Vec<String> {
         Place::Stale { height, standing, .. } => {
             lines.push(with_arrows(&format!("It is {}", fate.status)));
             lines.extend(fate.status.rival().map(|rival| format!("The other transaction is {}", short(&rival.txid))));
-            lines.push(format!("Its block {height} is {}", standing.describe_block()));
+            lines.push(format!("Found in block {height}. {}", standing.describe_block()));
         }
     }
     lines

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde::{Serialize, Serializer};
 use tally_node_core::chain::Chain;
-use tally_node_core::chain::store::BlockUndo;
+use tally_node_core::chain::store::{BlockStatus, BlockUndo};
 use tally_node_store::index::records::fee;
 use tally_present::flow::CoinState;
 use tally_present::human::large_number;
@@ -55,6 +55,8 @@ pub(super) struct BlockPage {
     /// What has become of the payments of a block outside the active chain.
     #[serde(skip)]
     followed: Option<Followed>,
+    #[serde(skip)]
+    was_active: bool,
     /// Whether the block was deleted, or never stored.
     #[serde(skip)]
     is_pruned: bool,
@@ -175,6 +177,7 @@ fn about(chain: &Chain, hash: &BlockHash) -> Option<BlockPage> {
         status: chain.branch_status(hash)?,
         raw,
         followed: None,
+        was_active: chain.index().entry(hash)?.status == BlockStatus::Connected,
         is_pruned: false,
         body: None,
     })
@@ -282,9 +285,10 @@ impl BlockPage {
         html! {
             p.lead {
                 @match self.status {
-                    BranchStatus::Active => { span.good { "In the active chain" } ", with " (parts::count(confirmations, "confirmation")) "." }
-                    BranchStatus::Invalid => { span.bad { "This block is " (self.status.describe_block()) "." } }
-                    status => { span.warn { "This block is " (status.describe_block()) "." } }
+                    BranchStatus::Active => { span.good { (self.status.describe_block()) } ", with " (parts::count(confirmations, "confirmation")) "." }
+                    BranchStatus::Invalid => { span.bad { (self.status.describe_block()) "." } }
+                    BranchStatus::LessWork if self.was_active => { span.warn { "Dropped in a reorg. " (self.status.describe_block()) "." } }
+                    _ => { span.warn { (self.status.describe_block()) "." } }
                 }
                 @if let Some(miner) = miner { " Mined by " bdi { (miner) } "." }
                 @if let Some(previous) = &header.previousblockhash { " " a.step href={ "/block/" (previous) } rel="prev" { "← Previous block" } }
@@ -425,7 +429,7 @@ impl BlockPage {
         };
         html! {
             h2 #transactions { (parts::count(usize::try_from(self.header.n_tx).unwrap_or(0), "transaction")) }
-            @if self.status == BranchStatus::Active && !body.pieces.first.is_empty() { (parts::drawing(&body.pieces, CoinState::Unspent, None)) }
+            @if self.status == BranchStatus::Active && !body.pieces.first.is_empty() { (parts::drawing(&body.pieces, CoinState::Unspent)) }
             (parts::table(&headings, &rows))
             (body.paging.links(&format!("/block/{}?", self.header.hash)))
         }

@@ -160,7 +160,7 @@ impl Page for MempoolPage {
     fn content(&self) -> Markup {
         html! {
             @if !self.pieces.first.is_empty() {
-                (drawing(&self.pieces, CoinState::Waiting, None))
+                (drawing(&self.pieces, CoinState::Waiting))
             }
             div.panel {
                 dl {

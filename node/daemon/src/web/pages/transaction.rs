@@ -220,7 +220,7 @@ impl TransactionPage {
                 }
                 Place::Stale { block, height, standing, .. } => {
                     p { "This transaction is " (branch::verdict(&self.status)) "." }
-                    p.faint { "You see it as block " (height) " (" (parts::block(block)) ") has it. That block is " (standing.describe_block()) "." }
+                    p.faint { "This page shows it in block " (height) " (" (parts::block(block)) "). " (standing.describe_block()) "." }
                 }
             }
         }

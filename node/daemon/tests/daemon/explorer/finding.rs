@@ -159,13 +159,14 @@ fn branches_are_told_apart() {
     assert_eq!((&stale["fork"]["height"], &stale["blocks"]), (&json!(0), &json!([lost.hash()])));
     assert!(html(&node, "/forks").contains("the other branch: dropped"));
     let page = html(&node, &format!("/block/{}", lost.hash()));
-    assert!(page.contains("not in the active chain"), "{page}");
+    assert!(page.contains("Dropped in a reorg. Not in the active chain"), "{page}");
     // The payment is back in the mempool, and its page in the stale block says so.
     let txid = payment.txid();
     assert!(page.contains(&format!("/tx/{txid}?block={}", lost.hash())));
     let there = data(&node, &format!("/tx/{txid}?block={}", lost.hash()));
     assert_eq!((&there["place"]["status"], &there["outputs"][0]["fate"]), (&json!("stale"), &json!("unspent")));
     assert_eq!(there["inputs"][0]["witness"]["valid"], json!(true));
+    assert_eq!(there["status"], json!({ "status": "waiting" }));
     assert_eq!(data(&node, &format!("/tx/{txid}"))["place"]["status"], json!("waiting"));
 
     // Somebody continues to mine on the branch: it was still the active chain.
