@@ -54,8 +54,7 @@ impl Owners {
     /// The name in the coinbase, or else the owner of its largest output. Nobody has mined the genesis block.
     pub fn miner(&self, coinbase: &Transaction, height: Height) -> Option<MinerName> {
         MinerName::of_coinbase(coinbase).or_else(|| {
-            let reward = coinbase.outputs.iter().max_by_key(|output| output.value)?;
-            let owner = self.of(&reward.lock).filter(|_| height > Height::GENESIS)?;
+            let owner = self.of(&flow::reward_lock(coinbase, height)?)?;
             owner.to_string().parse().ok()
         })
     }
