@@ -68,7 +68,7 @@ pub enum TransactionStatus {
         /// The height of the winner's block. `None` while the winner is unconfirmed.
         height: Option<Height>,
         outcome: Outcome,
-        /// False while its own branch can still win. Also, only a block can undo what a block has confirmed.
+        /// False while its own branch can still win, or while the double spend of a once confirmed payment waits.
         decided: bool,
     },
     /// It spends a coin that only a dropped branch has: a reward, or an output of a payment that has lost.
@@ -148,6 +148,9 @@ impl TransactionStatus {
         match self {
             Self::Confirmed { height, .. } => format!("block {height} of the active chain has it too"),
             Self::Waiting => "it is in the mempool, for another block".to_owned(),
+            Self::Conflict { height: None, outcome: Outcome::Replaced, .. } => {
+                "the mempool has a version that pays the same recipients".to_owned()
+            }
             Self::Conflict { winner, height: None, .. } => {
                 format!("an unconfirmed transaction spends the same coin ({winner})")
             }

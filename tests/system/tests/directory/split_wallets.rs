@@ -80,3 +80,24 @@ fn a_payment_is_lost_only_after_the_reorg() {
         assert_eq!(lost["ended"]["reason"], "lost");
     }
 }
+
+#[test]
+fn nothing_is_lost_in_a_tie() {
+    let shell = split_network();
+    let payment = shell.json("wallet -w alice send bob 60 --dry-run");
+    shell.must("wallet -w alice --node 2 send alice 60 --yes");
+    shell.must(&format!("wallet -w bob --node 1 broadcast {}", payment["hex"].as_str().unwrap()));
+    let tying = shell.json("testnet mine 1")["hash"].clone();
+    shell.must("testnet mine 2");
+
+    let block = shell.json(&format!("testnet rpc getblock {} 0 --node 1", tying.as_str().unwrap()));
+    shell.must(&format!("testnet rpc submitblock {} --node 2", block.as_str().unwrap()));
+
+    let transaction = format!("wallet -w bob transaction {}", payment["txid"].as_str().unwrap());
+    expect_no_warning(&shell, "wallet -w bob balance");
+    assert_eq!(shell.json(&transaction)["lost"], false);
+
+    shell.must("testnet mine 2");
+    shell.run("wallet -w bob balance").expect(0, "of 60.00000000 TALLY is lost");
+    assert_eq!(shell.json(&transaction)["lost"], true);
+}

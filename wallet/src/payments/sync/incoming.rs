@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::mem;
 
 use tally_present::conflict::{Conflict, Outcome};
+use tally_present::status::TransactionStatus;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::transaction::Transaction;
@@ -93,7 +94,7 @@ impl Incoming<'_> {
             !self.snapshot.is_behind && old.height > self.snapshot.gap_until && !self.is_reported(&old.txid)
         });
         if self.nodes.is_pinned() {
-            vanished.retain(|old| !looks_like_reward(self.params, old) && !self.may_be_across_split(&old.txid));
+            vanished.retain(|old| !looks_like_reward(self.params, old) && !self.can_still_win(&old.txid));
         }
         if vanished.is_empty() {
             return;
@@ -223,7 +224,7 @@ impl Incoming<'_> {
         }
 
         let txid = old.transaction.txid();
-        if !self.is_reported(&txid) && self.may_be_across_split(&txid) {
+        if !self.is_reported(&txid) && self.can_still_win(&txid) {
             return false;
         }
 
@@ -250,14 +251,17 @@ impl Incoming<'_> {
         !has_note(self.state, &txid)
     }
 
-    /// Whether the node has never had this payment, and another node of the local testnet may still have it.
-    fn may_be_across_split(&mut self, txid: &Txid) -> bool {
-        let Some(testnet) = &self.wallet.testnet else { return false };
+    /// Whether the payment's branch ties with the active chain, or may be on the other side of a split.
+    fn can_still_win(&mut self, txid: &Txid) -> bool {
         // A light wallet asks no node about its transactions.
-        if self.nodes.light_client().is_some() || self.nodes.lost_transaction(txid).is_some() {
+        if self.nodes.light_client().is_some() {
             return false;
         }
+        if let Ok(fate) = self.nodes.ask(|node| node.transaction_fate(txid, None)) {
+            return matches!(fate.status, TransactionStatus::Conflict { height: Some(_), decided: false, .. });
+        }
 
+        let Some(testnet) = &self.wallet.testnet else { return false };
         self.nodes.is_pinned()
             || search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid])).found.contains(txid)
     }
@@ -311,7 +315,7 @@ impl Incoming<'_> {
     fn find_bump(&mut self, txid: &Txid) -> Option<Txid> {
         let own = &self.chain.addresses;
         if let Ok(fate) = self.nodes.ask(|node| node.transaction_fate(txid, None))
-            && let Some(winner) = fate.lost_to
+            && let Some(winner) = fate.status.rival()
         {
             return is_fee_bump(own, &fate.transaction, &winner.transaction).then_some(winner.txid);
         }

@@ -128,7 +128,10 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
         }
         Err(unknown) => match nodes.ask(|node| node.call("getlosttransaction", vec![json!(txid)])) {
             Ok(Some(LostTransaction { transaction, replaced_by: winner })) => {
-                (lost, replaced_by) = (true, replaced_by.or(winner));
+                // A block outside the active chain has it, but that branch may still win.
+                let fate = nodes.ask(|node| node.transaction_fate(&txid, None));
+                lost |= fate.is_ok_and(|fate| fate.status.is_gone());
+                replaced_by = replaced_by.or(winner);
                 transaction
             }
             _ if lost => return Err(WaitingError::Ended { txid, by: replaced_by }.into()),

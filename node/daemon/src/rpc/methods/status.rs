@@ -8,7 +8,7 @@ use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::EntryId;
 use tally_node_core::chain::store::{BlockStatus, StoreError};
 use tally_node_store::Store;
-use tally_present::conflict::Conflict;
+use tally_present::conflict::{Conflict, Outcome};
 use tally_present::owners::Owners;
 use tally_present::status::{BranchStatus, Payment, TransactionStatus};
 use tally_primitives::block::Block;
@@ -92,11 +92,14 @@ impl<'a> StatusSearch<'a> {
         let height = self.context.ask(move |chain| chain.height_of(&block?)).await?;
 
         let was_confirmed = loser.block.is_some();
-        let conflict = Conflict { loser: &loser.transaction, winner: &winner.transaction, was_confirmed };
-        let decided = (height.is_some() || !was_confirmed) && !self.can_win(loser).await?;
+        let outcome = Conflict { loser: &loser.transaction, winner: &winner.transaction, was_confirmed }.outcome();
+
+        // The mempool decides between unconfirmed transactions. Only a block can take back what a block has paid.
+        let needs_block = was_confirmed && outcome != Outcome::Replaced;
+        let decided = (height.is_some() || !needs_block) && !self.can_win(loser).await?;
 
         let winner = Payment::of(&winner.transaction, &Owners::default());
-        Ok(TransactionStatus::Conflict { winner, height, outcome: conflict.outcome(), decided })
+        Ok(TransactionStatus::Conflict { winner, height, outcome, decided })
     }
 
     /// Whether a branch that has not lost contains the transaction. Several branches may have it.
