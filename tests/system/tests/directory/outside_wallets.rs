@@ -139,3 +139,13 @@ fn a_wallet_that_was_put_back_forgets_nothing() {
     shell.run("wallet -w alice balance").expect(0, "again");
     assert_eq!(mempool(&shell), json!([txid]));
 }
+
+#[test]
+fn a_payment_at_one_node_names_undone_orders() {
+    let shell = with_own_wallet(UP);
+    shell.must(PAY_RENT);
+    shell.must(RESTORE);
+
+    shell.run(&format!("{OWN} --node 1 send bob 3 --yes")).expect(0, "has undone order 1-");
+    assert!(!shell.must(&format!("{OWN} balance")).text.contains("gone back"));
+}

@@ -1,5 +1,7 @@
 //! `wallet --node` in a split. Alice's usual node is node 1, and Bob's is node 2.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
 use super::shell::Shell;
@@ -100,4 +102,24 @@ fn nothing_is_lost_in_a_tie() {
     shell.must("testnet mine 2");
     shell.run("wallet -w bob balance").expect(0, "of 60.00000000 TALLY is lost");
     assert_eq!(shell.json(&transaction)["lost"], true);
+}
+
+#[test]
+fn a_look_closes_no_channel() {
+    let shell = Shell::new();
+    shell.must("testnet up --detach --nodes 2 --seed 7");
+    let hand_over = |line: &str| fs::write(shell.project.join("message"), shell.must(line).stdout).unwrap();
+
+    let key = shell.json("wallet -w bob policy key")["key"].as_str().unwrap().to_owned();
+    let address = shell.must("wallet -w bob address").stdout;
+    hand_over(&format!("wallet -w alice channel open pay {key} {} 10 --lock 30 --yes", address.trim()));
+    shell.must("testnet mine");
+    shell.must("wallet -w bob channel accept earn message --confirmations 1");
+    hand_over("wallet -w alice channel pay pay 3");
+    shell.must("wallet -w bob channel receive earn message");
+    shell.must("testnet mine --blocks 26");
+
+    shell.must("wallet -w bob --node 2 balance");
+    assert_eq!(mempool(&shell, 2), json!([]));
+    shell.run("wallet -w bob balance").expect(0, "closes the channel");
 }

@@ -16,11 +16,11 @@ use std::time::Duration;
 use tally_primitives::units::{Amount, Height};
 
 use self::incoming::{follow_incoming, report_incoming};
-use self::news::unanswered_in;
+use self::news::{describe_forgotten, unanswered_in};
 use self::update::OrderUpdate;
 use super::synced_state::{Refusals, observe};
 use super::{LockedState, Result, SyncedState, Wallet, history};
-use crate::events::SourceEvent;
+use crate::events::{PaymentEvent, SourceEvent};
 use crate::files::wallet_file::FileError;
 use crate::ledger::{ChangeSet, Snapshot};
 use crate::orders::{BlindSpot, Terms};
@@ -125,7 +125,10 @@ fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) ->
         return catch_up(wallet, nodes, options);
     }
 
-    if options.orders != OrderHandling::Observe && !nodes.is_pinned() {
+    if nodes.is_pinned() {
+        // A payment of this command would store the book, which lacks these orders.
+        wallet.events.emit_all(describe_forgotten(&synced.forgotten).map(|line| PaymentEvent::Incoming { line }));
+    } else if options.orders != OrderHandling::Observe {
         // 2. Work out the new book, what to send again and what to report.
         let update = OrderUpdate::plan(wallet, &synced, &Refusals::new(), options)?;
 
