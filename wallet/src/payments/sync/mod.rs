@@ -127,7 +127,9 @@ fn catch_up(wallet: &mut Wallet, nodes: &mut Nodes, options: SyncOptions<'_>) ->
 
     if nodes.is_pinned() {
         // A payment of this command would store the book, which lacks these orders.
-        wallet.events.emit_all(describe_forgotten(&synced.forgotten).map(|line| PaymentEvent::Incoming { line }));
+        if let Some(line) = describe_forgotten(&synced.forgotten) {
+            wallet.events.emit(PaymentEvent::Incoming { line });
+        }
     } else if options.orders != OrderHandling::Observe {
         // 2. Work out the new book, what to send again and what to report.
         let update = OrderUpdate::plan(wallet, &synced, &Refusals::new(), options)?;
