@@ -11,7 +11,7 @@ use tally_primitives::units::Height;
 use crate::conflict::Outcome;
 use crate::flow::{self, Parties, Pile, Role};
 use crate::owners::Owners;
-use crate::status::{BranchStatus, TransactionStatus};
+use crate::status::TransactionStatus;
 
 /// One entry of `search`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -187,8 +187,6 @@ pub enum Place {
         height: Height,
         /// Its index in the block.
         position: usize,
-        /// Why its block is not active.
-        standing: BranchStatus,
         /// The winner, if it has lost a conflict.
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<Txid>,

@@ -102,10 +102,10 @@ fn describe_status(source: &Source, fate: &TransactionFate) -> Vec<String> {
             lines.push("In no block, and no longer in the mempool".to_owned());
             lines.extend(fate.lost_to.as_ref().map(|winner| sentence(winner, Outcome::about_loser)));
         }
-        Place::Stale { height, standing, .. } => {
+        Place::Stale { height, .. } => {
             lines.push(with_arrows(&format!("It is {}", fate.status)));
             lines.extend(fate.status.rival().map(|rival| format!("The other transaction is {}", short(&rival.txid))));
-            lines.push(format!("Found in block {height}. {}", standing.describe_block()));
+            lines.push(format!("Its block {height} is not in the active chain"));
         }
     }
     lines

@@ -118,7 +118,7 @@ fn place_of(chain: &Chain, position: Option<(BlockHash, usize)>, winner: Option<
     let time = chain.header(&block)?.time;
     Some(match chain.confirmations(&block) {
         Some(confirmations) => Place::Confirmed { block, height, time, position, confirmations },
-        None => Place::Stale { block, height, position, standing: chain.branch_status(&block)?, by: winner },
+        None => Place::Stale { block, height, position, by: winner },
     })
 }
 

@@ -218,9 +218,9 @@ impl TransactionPage {
                         ": in block " (parts::block_at(*height)) " (" (parts::block(block)) "), " (parts::confirmation_time(*height, *time))
                     }
                 }
-                Place::Stale { block, height, standing, .. } => {
+                Place::Stale { block, height, .. } => {
                     p { "This transaction is " (branch::verdict(&self.status)) "." }
-                    p.faint { "This page shows it in block " (height) " (" (parts::block(block)) "). " (standing.describe_block()) "." }
+                    p.faint { "This page shows its copy in block " (height) " (" (parts::block(block)) "), which is not in the active chain." }
                 }
             }
         }
