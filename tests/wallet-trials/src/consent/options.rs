@@ -54,6 +54,7 @@ pub const MOVING_MONEY: &[(&str, &[Group])] = &[
             ("--json", OnceIn(2)),
             ("--background", OnceIn(12)),
             ("--network --rpc --cookie --light", Excused("the trials set it in the wallet's settings")),
+            ("--node", Excused("it needs a local testnet, and the system tests try it in a split")),
             ("--seed --proxy", Excused("it changes only the route to a peer")),
             (
                 "--rpc-user --rpc-password-file --token-file --certificate --passphrase-file",

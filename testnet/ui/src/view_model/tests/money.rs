@@ -187,6 +187,7 @@ fn a_payment_lists_its_blocks_on_all_branches() {
     let with = Described { txids: vec![txid], ..described(1, Some(0), 1, Some(0)) };
     spread(&mut model, &with, &[0], START_MS + 1);
     spread(&mut model, &described(2, Some(0), 1, Some(1)), &[1], START_MS + 2);
+    model.drain(START_MS + 2);
     spread(&mut model, &described(3, Some(2), 2, Some(1)), &[1, 0, 2, 3], START_MS + 3);
     model.removed(0, &txid, RemovalReason::Conflict);
     model.drain(START_MS + 4);
@@ -344,10 +345,12 @@ fn only_a_node_calls_a_dropped_payment_lost() {
     model.accepted(0, txid, Amount::ZERO, 1, START_MS);
     spread(&mut model, &Described { txids: vec![Txid::default(), txid], ..dropped }, &[0], START_MS);
     model.removed(0, &txid, RemovalReason::Confirmed);
+    model.drain(START_MS);
     assert_eq!(asked(&mut model, 0), None, "the best chain has it");
 
     spread(&mut model, &described(2, Some(0), 1, None), &[1], START_MS + 1);
     spread(&mut model, &described(3, Some(2), 2, None), &[1], START_MS + 2);
+    model.drain(START_MS + 2);
     assert_eq!(asked(&mut model, 0), None, "this node still follows the block");
     assert_eq!(asked(&mut model, 1), Some(txid));
     assert_eq!(asked(&mut model, 1), None, "it is asked once for each block");
