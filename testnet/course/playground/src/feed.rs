@@ -54,7 +54,6 @@ impl Stage {
         for node in std::mem::take(&mut self.changed) {
             self.report(play, node);
         }
-        self.mark_lost_payments(play);
         self.show_rules(play);
         self.model.check_missions(play.date_ms(play.now_ms()));
     }
@@ -99,8 +98,9 @@ impl Stage {
     pub fn drain(&mut self, play: &Play) -> Vec<Event> {
         let now_ms = play.date_ms(play.now_ms());
         let mut events = self.model.drain(now_ms);
-        // Only now does the model know whether money has moved.
+        // Only now does the model know whether money has moved, as it does when a payment's block is dropped.
         if !self.model.wallets_to_ask(now_ms).is_empty() {
+            self.mark_lost_payments(play);
             self.read_wallets(play);
             events.extend(self.model.drain(now_ms));
         }
