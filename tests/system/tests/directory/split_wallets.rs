@@ -97,7 +97,7 @@ fn nothing_is_lost_in_a_tie() {
 
     let transaction = format!("wallet -w bob transaction {}", payment["txid"].as_str().unwrap());
     expect_no_warning(&shell, "wallet -w bob balance");
-    assert_eq!(shell.json(&transaction)["lost"], false);
+    assert_eq!(shell.json(&transaction)["outputs"][1]["state"], "waiting");
 
     shell.must("testnet mine 2");
     shell.run("wallet -w bob balance").expect(0, "of 60.00000000 TALLY is lost");
@@ -106,8 +106,9 @@ fn nothing_is_lost_in_a_tie() {
 
 #[test]
 fn a_look_closes_no_channel() {
+    // With slow blocks, a short time lock is enough.
     let shell = Shell::new();
-    shell.must("testnet up --detach --nodes 2 --seed 7");
+    shell.must("testnet up --detach --nodes 2 --seed 7 --spacing 600 --made-for 10");
     let hand_over = |line: &str| fs::write(shell.project.join("message"), shell.must(line).stdout).unwrap();
 
     let key = shell.json("wallet -w bob policy key")["key"].as_str().unwrap().to_owned();

@@ -23,9 +23,9 @@ fn light_mode_agrees_with_a_node() {
         (entry["confirmations"].as_u64()? > 0 && entry["net"] == 1_250_000_000).then_some(())
     });
     let without_time = |mut entries: Value| {
-        // There may be new blocks between two questions.
+        // There may be new blocks between two questions. Only a node knows when a block arrived.
         for entry in entries.as_array_mut().expect("a list") {
-            entry.as_object_mut().expect("an entry").remove("confirmations");
+            entry.as_object_mut().expect("an entry").retain(|field, _| field != "confirmations" && field != "time");
         }
         entries
     };
