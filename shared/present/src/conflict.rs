@@ -59,6 +59,7 @@ impl Conflict<'_> {
         let is_swept = matches!(&self.winner.outputs[..], [only] if !before.contains_key(&only.lock));
         match self.outcome_for_payer(|lock| change.binary_search(lock).is_ok()) {
             Outcome::Replaced if self.redirects_guessed_change() => Outcome::DoubleSpent,
+            Outcome::Replaced if self.redirects_payment_to_self() => Outcome::DoubleSpent,
             Outcome::DoubleSpent if is_swept && !self.was_confirmed => Outcome::Cancelled,
             outcome => outcome,
         }
@@ -74,6 +75,17 @@ impl Conflict<'_> {
             && after.iter().any(|(lock, value)| before.get(lock) < Some(value))
     }
 
+    /// A round amount that returns to the payer is not change: the payer has typed it. A fee bump would keep it.
+    fn redirects_payment_to_self(&self) -> bool {
+        let before = flow::sums_by_lock(self.loser);
+        let after = flow::sums_by_lock(self.winner);
+
+        let mut outputs = self.loser.outputs.iter().zip(flow::roles(self.loser));
+        outputs
+            .any(|(output, role)| role == Role::Change && flow::is_round(output) && !after.contains_key(&output.lock))
+            && after.keys().any(|lock| !before.contains_key(lock))
+    }
+
     /// The outcome for a caller that knows which locks do not belong to recipients.
     pub fn outcome_for_payer(&self, is_payers: impl Fn(&LockHash) -> bool) -> Outcome {
         let before = flow::sums_by_lock(self.loser);
@@ -87,7 +99,10 @@ impl Conflict<'_> {
             missing == 0 || (missing <= promised / 10 && core::mem::take(&mut may_shrink))
         });
 
-        if pays_all {
+        // A payment to oneself has no recipients to compare. Only another one is a version of it.
+        let gains_recipient = before.keys().all(&is_payers) && !after.keys().all(&is_payers);
+
+        if pays_all && !gains_recipient {
             Outcome::Replaced
         } else if !self.was_confirmed && after.keys().all(is_payers) {
             Outcome::Cancelled

@@ -43,7 +43,7 @@ pub const CROWD_MEMO: &[u8] = b"crowd";
 /// People type amounts that are multiples of 0.001 TALLY. Change is what a fee leaves, and is seldom one.
 const ROUND_NOTCHES: u64 = 100_000;
 
-fn is_round(output: &Output) -> bool {
+pub(crate) fn is_round(output: &Output) -> bool {
     output.value.to_notches().is_multiple_of(ROUND_NOTCHES)
 }
 
