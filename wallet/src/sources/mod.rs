@@ -32,7 +32,7 @@ use crate::keys::KeysError;
 pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
 pub use tally_local::testnet::LocalTestnet;
 pub use tally_wallet_core::plan::Parents;
-pub use testnet_search::search_testnet;
+pub use testnet_search::{find_node_with, search_testnet};
 
 pub type Result<T, E = NodesError> = core::result::Result<T, E>;
 

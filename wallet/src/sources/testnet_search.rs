@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tally_local::testnet::LocalNode;
 use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::Height;
@@ -28,12 +29,24 @@ pub fn search_testnet(
     let mut search = TestnetSearch { found: BTreeSet::new(), is_complete: Some(running.len()) == testnet.node_count() };
 
     for local in running {
-        let endpoint =
-            Endpoint { url: local.rpc, auth: Auth::CookieFile(local.cookie), cookie_scope: CookieScope::Anywhere };
-        let mut node = Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], params, events.clone(), |_| ())));
+        let mut node = connect(local, params, events);
         search.is_complete &= search_node(&mut node, &wanted, &mut search.found).unwrap_or(false);
     }
     search
+}
+
+/// The first running node that has a transaction, if only in a dropped block.
+pub fn find_node_with(testnet: &LocalTestnet, params: &Params, events: &EventSink, txid: &Txid) -> Option<Nodes> {
+    testnet.nodes().ok()?.into_iter().find_map(|local| {
+        let mut node = connect(local, params, events);
+        node.lost_transaction(txid).map(|_| node)
+    })
+}
+
+fn connect(local: LocalNode, params: &Params, events: &EventSink) -> Nodes {
+    let endpoint =
+        Endpoint { url: local.rpc, auth: Auth::CookieFile(local.cookie), cookie_scope: CookieScope::Anywhere };
+    Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], params, events.clone(), |_| ())))
 }
 
 /// Returns whether the node knows all that it has had: it lacks no history, and has loaded its mempool.

@@ -80,7 +80,36 @@ fn a_payment_is_lost_only_after_the_reorg() {
         let history = shell.json("wallet -w bob history");
         let lost = history.as_array().unwrap().iter().find(|entry| entry["txid"] == payment["txid"]).unwrap();
         assert_eq!(lost["ended"]["reason"], "lost");
+
+        let transaction = format!("wallet -w bob transaction {}", payment["txid"].as_str().unwrap());
+        shell.run(&transaction).expect(0, "Lost against a double spend");
     }
+}
+
+#[test]
+fn a_stopped_side_loses_nothing_until_the_reorg() {
+    let shell = split_network();
+    let payment = shell.json("wallet -w alice send bob 60 --dry-run");
+    shell.must("wallet -w alice --node 2 send alice 60 --yes");
+    shell.must(&format!("wallet -w bob --node 1 broadcast {}", payment["hex"].as_str().unwrap()));
+    shell.must("testnet mine 1");
+
+    // Alice pays again, from the change of the first payment.
+    let coins = shell.json("wallet -w alice --node 1 coins");
+    let change = coins.as_array().unwrap().iter().find(|coin| coin["txid"] == payment["txid"]).unwrap();
+    let change = format!("{}:{}", payment["txid"].as_str().unwrap(), change["index"]);
+    let child = shell.json(&format!("wallet -w alice --node 1 send bob 20 --coins {change} --dry-run"));
+    shell.must(&format!("wallet -w bob --node 1 broadcast {}", child["hex"].as_str().unwrap()));
+    shell.must("testnet mine 1");
+    shell.must("testnet mine 2 3");
+
+    shell.must("testnet kill 1");
+    expect_no_warning(&shell, "wallet -w bob balance");
+
+    shell.must("testnet start 1");
+    shell.must("testnet heal");
+    let warnings = shell.run("wallet -w bob balance");
+    warnings.expect(0, "of 60.00000000 TALLY is lost").expect(0, "of 20.00000000 TALLY is lost");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Payments from others. The payer can replace one while it is unconfirmed, and a reorganisation can take it out of the chain.
 //!
 //! An unconfirmed payment is reported as lost if another transaction spends one of its coins and pays the wallet less.
-//! That needs a node. A payment whose unconfirmed parent is replaced only disappears. A reorg that confirms the payer's
+//! That needs a node. A payment that no block had, and whose parent is replaced, only disappears. A reorg that confirms the payer's
 //! fee bump is not a loss, but only light mode and a node that had the old block can tell.
 //!
 //! In a split of the local testnet, a payment that only the other side has is not lost yet. So a pinned node, which may
@@ -245,6 +245,10 @@ impl Incoming<'_> {
         };
         if let Some(rival) = rival {
             self.report_double_spend(old, &rival);
+        } else if !self.is_reported(&txid) && self.status_of(&txid) == Some(TransactionStatus::NoCoin) {
+            let loss = loss_of(received_in(&self.chain.addresses, &old.transaction), old.time);
+            self.report_loss(txid, loss, &TransactionStatus::NoCoin.reason());
+            self.keep_label(txid, None);
         }
 
         // A note waits for a later replacement.
@@ -262,8 +266,20 @@ impl Incoming<'_> {
         }
 
         let Some(testnet) = &self.wallet.testnet else { return false };
-        self.nodes.is_pinned()
-            || search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid])).found.contains(txid)
+        if self.nodes.is_pinned() {
+            return true;
+        }
+
+        // A node that does not answer may have it, unless another one has seen it lose.
+        let search = search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid]));
+        search.found.contains(txid) || (!search.is_complete && self.status_of(txid).is_none())
+    }
+
+    /// What has become of a payment, according to the wallet's node or else to another one of the local testnet.
+    fn status_of(&mut self, txid: &Txid) -> Option<TransactionStatus> {
+        let ask = |nodes: &mut Nodes| nodes.ask(|node| node.transaction_fate(txid, None)).ok();
+        let fate = ask(self.nodes).or_else(|| ask(&mut self.wallet.testnet_node_with(self.nodes, txid)?))?;
+        Some(fate.status)
     }
 
     /// Warns once about a payment that has lost against `winner`, unless the payer has only raised the fee.

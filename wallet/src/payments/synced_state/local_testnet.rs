@@ -14,7 +14,7 @@ use crate::orders::{Book, OrderRef, Survivors};
 use crate::payments::chain_data::{ChainData, TestnetChain};
 use crate::payments::lookup::ForeignHistory;
 use crate::payments::{Result, Wallet};
-use crate::sources::{LocalTestnet, Nodes, light, search_testnet};
+use crate::sources::{LocalTestnet, Nodes, find_node_with, light, search_testnet};
 
 impl Wallet {
     /// Call this before a scan. If the testnet has another chain than the wallet remembers, it drops the cache, the
@@ -40,6 +40,13 @@ impl Wallet {
     /// Whether the testnet has gone back since [`Wallet::follow_testnet`].
     pub(in crate::payments) fn has_missed_a_new_chain(&self) -> bool {
         self.chain_of_testnet().is_some_and(|current| Some(&current.id) != self.chain_id())
+    }
+
+    /// Nodes relay only the winning branch, so after a split only some have a lost payment. `None` if the wallet may ask
+    /// no other `nodes`.
+    pub(crate) fn testnet_node_with(&self, nodes: &mut Nodes, txid: &Txid) -> Option<Nodes> {
+        let testnet = self.testnet.as_ref().filter(|_| !nodes.is_pinned() && nodes.light_client().is_none())?;
+        find_node_with(testnet, &self.params, &self.events, txid)
     }
 
     fn chain_of_testnet(&self) -> Option<TestnetChain> {

@@ -121,6 +121,10 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
     let status = synced.book().order_with(&txid).map(|order| synced.review().status(order));
     let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
+    if lost && status.is_none() {
+        nodes = wallet.testnet_node_with(&mut nodes, &txid).unwrap_or(nodes);
+    }
+
     let info = match describe_absent(&wallet, &synced, &mut nodes, &txid).map_or_else(|| nodes.describe(&txid), Ok) {
         Ok(info) => info,
         Err(NodesError::Refused { .. }) if let Some(entry) = entry.filter(|entry| entry.height.is_some()) => {
