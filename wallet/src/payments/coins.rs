@@ -174,9 +174,7 @@ pub fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: OutPoin
     let reason = match snapshot.promised.get(&outpoint) {
         _ if wallet.file.state().frozen.contains(&outpoint) => "it is frozen".to_owned(),
         Some(by) => {
-            format!(
-                "your payment {by} spends it, but no node accepts that payment now (`wallet cancel` frees the coin)"
-            )
+            format!("your payment {by} spends it, but the node lacks that payment now (`wallet cancel` frees the coin)")
         }
         None => coin.why_not(snapshot.height, wallet.params.coinbase_maturity),
     };
