@@ -78,7 +78,7 @@ async fn find_loser(context: &Context, winner: &Transaction) -> Result<Option<Lo
     let conflicts =
         |other: &Transaction| other.inputs.iter().any(|input| coins.contains(&input.outpoint)) && other.txid() != txid;
 
-    for block in read_some(context, context.ask(stale_blocks).await?.highest).await? {
+    for block in read_some(context, context.ask(stale_blocks).await?.searched).await? {
         if let Some(index) = block.transactions.iter().position(conflicts) {
             let transaction = block.transactions[index].clone();
             return Ok(Some(Located { transaction, block: Some((block.hash(), index)) }));

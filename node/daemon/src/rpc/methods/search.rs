@@ -215,7 +215,7 @@ async fn find_shortened(context: &Context, short: ShortId) -> Result<Matches> {
     let removed = removed(context).await?;
     let mut bodies = read_some(context, hashes.iter().copied().take(LAST_BODIES).collect()).await?;
     let stale = context.ask(stale_blocks).await?;
-    let stale_bodies = read_some(context, stale.highest.clone()).await?;
+    let stale_bodies = read_some(context, stale.searched.clone()).await?;
     let stale_limit = stale.limit_after(stale_bodies.len());
     bodies.extend(stale_bodies);
 

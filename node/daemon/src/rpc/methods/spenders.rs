@@ -38,6 +38,7 @@ const ALL_CANDIDATES: usize = 60;
 pub(super) const INPUTS_SEARCHED: usize = 20;
 
 /// Number of blocks outside the active chain in which a transaction is searched. The highest come first.
+/// As many again are the lowest ones of a long branch, whose payments the list of forks names.
 pub(super) const STALE_BLOCKS: usize = 50;
 
 /// A search through whole blocks ends after this many bytes.
@@ -183,7 +184,7 @@ pub(super) enum Lost {
 /// replaced: the node remembers for a while what has left its mempool.
 pub(super) async fn find_lost(context: &Context, txid: Txid) -> Result<Lost> {
     let stale = context.ask(stale_blocks).await?;
-    for &hash in &stale.highest {
+    for &hash in &stale.searched {
         let Some(block) = body(context, hash).await? else { continue };
         if let Some(position) = block.transactions.iter().position(|transaction| transaction.txid() == txid) {
             let transaction = block.transactions[position].clone();
@@ -193,7 +194,7 @@ pub(super) async fn find_lost(context: &Context, txid: Txid) -> Result<Lost> {
 
     let removed = removed(context).await?.into_iter().find(|transaction| transaction.txid() == txid);
     let Some(transaction) = removed else {
-        return Ok(Lost::NotFound { limit: stale.limit_after(stale.highest.len()) });
+        return Ok(Lost::NotFound { limit: stale.limit_after(stale.searched.len()) });
     };
 
     if rival_of(context, &transaction).await?.is_none() {
@@ -232,15 +233,15 @@ pub(super) async fn read_some(context: &Context, hashes: Vec<BlockHash>) -> Resu
 }
 
 pub(super) struct StaleBlocks {
-    /// At most [`STALE_BLOCKS`].
-    pub highest: Vec<BlockHash>,
+    /// At most twice [`STALE_BLOCKS`].
+    pub searched: Vec<BlockHash>,
     has_more: bool,
 }
 
 impl StaleBlocks {
     /// What a search has to say that has read only this many.
     pub fn limit_after(&self, read: usize) -> Option<String> {
-        let is_partial = self.has_more || read < self.highest.len();
+        let is_partial = self.has_more || read < self.searched.len();
         is_partial.then(|| format!("Outside the active chain, the node has searched only {read} of its blocks."))
     }
 }
@@ -255,8 +256,19 @@ pub(super) fn stale_blocks(chain: &Chain) -> StaleBlocks {
 
     let branches =
         tips.iter().filter_map(|tip| Some(index.ancestry(index.find(&tip.hash)?).take(tip.branchlen as usize)));
-    let mut hashes = branches.flatten().map(|id| index.get(id).hash);
-    StaleBlocks { highest: hashes.by_ref().take(STALE_BLOCKS).collect(), has_more: hashes.next().is_some() }
+    let mut blocks = Vec::from_iter(branches.flatten().take(STALE_BLOCKS));
+
+    if let Some(tip) = tips.first()
+        && let Some(end) = index.find(&tip.hash)
+    {
+        let first = tip.height.get() - tip.branchlen + 1;
+        let below_highest = (tip.branchlen as usize).saturating_sub(STALE_BLOCKS);
+        let lowest = (first..).take(below_highest.min(STALE_BLOCKS));
+        blocks.extend(lowest.filter_map(|height| index.ancestor(end, Height::new(height))));
+    }
+
+    let has_more = tips.iter().map(|tip| tip.branchlen as usize).sum::<usize>() > blocks.len();
+    StaleBlocks { searched: blocks.into_iter().map(|id| index.get(id).hash).collect(), has_more }
 }
 
 /// [`spent_coins`] for a transaction that may be lost. Its coins may be gone, but its parents still have them as outputs.

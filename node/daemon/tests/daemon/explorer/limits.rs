@@ -64,14 +64,19 @@ fn an_old_leaf_is_found_from_its_blocks_page() {
 fn a_search_names_its_limit_of_stale_blocks() {
     let place = Place::new(&params());
     let node = start(&place);
-    let stale = branch_on(&params(), &params().genesis().header, Height::GENESIS, 51, 1);
-    node.generate(52);
+    let stale = branch_on(&params(), &params().genesis().header, Height::GENESIS, 101, 1);
+    node.generate(102);
     stale.iter().for_each(|block| submit(&node, block));
 
-    let deepest = stale[0].transactions[0].txid().to_string();
-    for (method, text) in [("search", &deepest[..12]), ("search", &deepest), ("gettransactionfate", &deepest)] {
+    for block in [&stale[0], &stale[49], &stale[51]] {
+        let reward = block.transactions[0].txid();
+        assert_eq!(node.call("gettransactionfate", &[json!(reward)])["status"]["status"], "dropped_reward");
+    }
+
+    let middle = stale[50].transactions[0].txid().to_string();
+    for (method, text) in [("search", &middle[..12]), ("search", &middle), ("gettransactionfate", &middle)] {
         let (_, message) = node.refusal(method, &[json!(text)]);
-        assert!(message.contains("searched only 50 of its blocks"), "{message}");
+        assert!(message.contains("searched only 100 of its blocks"), "{message}");
     }
 }
 

@@ -149,7 +149,7 @@ pub(super) async fn find(context: &Context, wanted: Wanted, shown: Option<BlockH
         let mut search = Search { wanted, found: Vec::new() };
         search.read_blocks(store, shown.as_slice())?;
         let read = search.read_blocks(store, &recent)?;
-        search.read_blocks(store, &stale.highest)?;
+        search.read_blocks(store, &stale.searched)?;
         for transaction in &unconfirmed {
             search.add(search.wanted.find_in_transaction(transaction));
         }
