@@ -97,6 +97,7 @@ fn stopped_and_frozen_nodes_are_named() {
     let shown = shell.run("show forks");
     shell.signal("node-1", Signal::CONT);
     shown.expect(0, "no answer from node-1 and node-3").expect(0, "the other branch: active on node-4");
+    shell.run("show abcdef123456").expect(1, "There is no answer from node-3.");
 }
 
 #[test]

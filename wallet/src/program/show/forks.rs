@@ -7,7 +7,6 @@ mod split;
 mod view;
 
 use serde_json::json;
-use tally_local::testnet::LocalTestnet;
 use tally_present::drawing;
 use tally_present::forks::{Fork, Forks};
 use tally_present::human::counted;
@@ -48,9 +47,7 @@ fn of_all_nodes(source: &Source, nodes: Vec<Node>) -> Result<Shown> {
     }
 
     let answered = Vec::from_iter(views.iter().map(View::name));
-    let node_count = source.testnet.as_ref().and_then(LocalTestnet::node_count).unwrap_or_default();
-    let all = (1..=node_count).map(|number| format!("node-{number}"));
-    let silent = Vec::from_iter(all.filter(|name| !answered.contains(name)));
+    let silent = source.nodes_except(&answered);
 
     let forks = if count == 0 { "no fork".to_owned() } else { counted(count, "fork") };
     let mut lines = vec![match &answered[..] {

@@ -26,7 +26,10 @@ pub(super) fn locate(source: &mut Source, kind: Kind, text: &str) -> Result<Loca
     };
 
     let nodes = source.all_nodes();
-    let matches = in_parallel(&nodes, |node| search_whole(node, text).unwrap_or_default());
+    let answers = in_parallel(&nodes, |node| search_whole(node, text));
+    let answered = nodes.iter().zip(&answers).filter(|(_, answer)| answer.is_some());
+    let silent = source.nodes_except(&Vec::from_iter(answered.map(|(node, _)| node.local.name.clone())));
+    let matches = Vec::from_iter(answers.into_iter().map(Option::unwrap_or_default));
 
     // A short id may fit different things on different nodes.
     let mut distinct = Vec::new();
@@ -37,6 +40,9 @@ pub(super) fn locate(source: &mut Source, kind: Kind, text: &str) -> Result<Loca
     }
 
     let found = match own {
+        Err(error) if distinct.is_empty() && !nodes.is_empty() && !silent.is_empty() => {
+            return Err(ShowError::NotFound(format!("{error} There is no answer from {}.", list(&silent))));
+        }
         Err(error) if distinct.is_empty() => return Err(error),
         _ => choose(kind, text, &distinct)?,
     };
@@ -53,12 +59,12 @@ pub(super) fn locate(source: &mut Source, kind: Kind, text: &str) -> Result<Loca
     Ok(Located { found, notice: Some(notice) })
 }
 
-/// `None` if the node finds nothing or does not answer.
+/// `None` if the node does not answer.
 fn search_whole(node: &Node, text: &str) -> Option<Vec<Found>> {
     // A frozen node fails here, and is not given the time for a search.
     node.client.block_count().ok()?;
 
-    let mut found: Vec<Found> = node.client.call_within(WORK_LIMIT, "search", vec![json!(text)]).ok()?;
+    let mut found: Vec<Found> = node.client.call_within(WORK_LIMIT, "search", vec![json!(text)]).unwrap_or_default();
     found.retain(|found| is_whole(&node.client, found));
     Some(found)
 }

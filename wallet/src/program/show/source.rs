@@ -140,6 +140,12 @@ impl Source {
         self.candidates().into_iter().map(Node::new).collect()
     }
 
+    /// The names of the testnet's other nodes, running or not.
+    pub(super) fn nodes_except(&self, names: &[String]) -> Vec<String> {
+        let count = self.testnet.as_ref().and_then(LocalTestnet::node_count).unwrap_or_default();
+        (1..=count).map(|number| format!("node-{number}")).filter(|name| !names.contains(name)).collect()
+    }
+
     fn candidates(&self) -> Vec<LocalNode> {
         let mut nodes = self.testnet.as_ref().and_then(|testnet| testnet.nodes().ok()).unwrap_or_default();
         nodes.retain(|node| !self.is_named || self.asks(node));
