@@ -121,7 +121,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let (ended, unsent) = entry.map_or((None, false), |entry| (entry.ended.clone(), entry.is_unsent));
     let status = synced.book().order_with(&txid).map(|order| synced.review().status(order));
     let (mut lost, mut replaced_by) = (ended.is_some(), ended.as_ref().and_then(|ending| ending.by));
-    if lost && status.is_none() {
+    if lost && status.is_none() && nodes.lost_transaction(&txid).is_none() {
         nodes = wallet.testnet_node_with(&mut nodes, &txid).unwrap_or(nodes);
     }
 
@@ -148,15 +148,7 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     let inputs = inputs_of(&mut wallet, &owners, snapshot, &info)?;
     let height = place.map(|place| Height::new((snapshot.height.get() + 1).saturating_sub(place.confirmations)));
     let mut outputs = outputs_of(&mut wallet, &owners, &info, height)?;
-    for (part, output) in outputs.iter_mut().zip(&info.vout) {
-        part.state = match place {
-            _ if part.is_commitment => None,
-            _ if lost => Some(CoinState::Lost),
-            None => Some(CoinState::Waiting),
-            Some(_) => is_unspent(&mut nodes, snapshot, OutPoint { txid, index: output.n }, part.ours)
-                .map(|is_unspent| if is_unspent { CoinState::Unspent } else { CoinState::Spent }),
-        };
-    }
+    set_coin_states(&mut outputs, &info, lost, &mut nodes, snapshot);
 
     let shown = ShownTransaction {
         txid,
@@ -180,6 +172,26 @@ pub(crate) fn run(context: &Context, options: &TransactionArgs) -> Result<Printe
     };
     let remedy = shown.outbid.and_then(|_| find_remedy(&mut OnlineWallet { wallet, nodes }, &synced, txid));
     Ok(Printed::new(context, &shown, shown.text(context, remedy.map(|remedy| how_to_pay_more(context, remedy)))))
+}
+
+fn set_coin_states(
+    outputs: &mut [Part],
+    info: &TransactionInfo,
+    is_lost: bool,
+    nodes: &mut Nodes,
+    snapshot: &Snapshot,
+) {
+    let place = info.place.as_ref().filter(|place| place.in_active_chain);
+
+    for (part, output) in outputs.iter_mut().zip(&info.vout) {
+        part.state = match place {
+            _ if part.is_commitment => None,
+            _ if is_lost => Some(CoinState::Lost),
+            None => Some(CoinState::Waiting),
+            Some(_) => is_unspent(nodes, snapshot, OutPoint { txid: info.txid, index: output.n }, part.ours)
+                .map(|is_unspent| if is_unspent { CoinState::Unspent } else { CoinState::Spent }),
+        };
+    }
 }
 
 /// What the history says about a transaction whose block the node has deleted.
