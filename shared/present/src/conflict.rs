@@ -52,14 +52,13 @@ pub struct Conflict<'a> {
 impl Conflict<'_> {
     /// The outcome as anybody can read it from the two transactions. It relies on the guess which output is change.
     pub fn outcome(&self) -> Outcome {
-        let change = change_locks(self.loser);
+        let change = if self.loser_pays_itself() { Vec::new() } else { change_locks(self.loser) };
         let before = flow::sums_by_lock(self.loser);
 
         // A wallet cancels by sending everything to one new address of its own.
         let is_swept = matches!(&self.winner.outputs[..], [only] if !before.contains_key(&only.lock));
         match self.outcome_for_payer(|lock| change.binary_search(lock).is_ok()) {
             Outcome::Replaced if self.redirects_guessed_change() => Outcome::DoubleSpent,
-            Outcome::Replaced if self.redirects_payment_to_self() => Outcome::DoubleSpent,
             Outcome::DoubleSpent if is_swept && !self.was_confirmed => Outcome::Cancelled,
             outcome => outcome,
         }
@@ -75,15 +74,10 @@ impl Conflict<'_> {
             && after.iter().any(|(lock, value)| before.get(lock) < Some(value))
     }
 
-    /// A round amount that returns to the payer is not change: the payer has typed it. A fee bump would keep it.
-    fn redirects_payment_to_self(&self) -> bool {
-        let before = flow::sums_by_lock(self.loser);
-        let after = flow::sums_by_lock(self.winner);
-
+    /// A round amount that returns to the payer may be the payment. Then no output is known to be change.
+    fn loser_pays_itself(&self) -> bool {
         let mut outputs = self.loser.outputs.iter().zip(flow::roles(self.loser));
-        outputs
-            .any(|(output, role)| role == Role::Change && flow::is_round(output) && !after.contains_key(&output.lock))
-            && after.keys().any(|lock| !before.contains_key(lock))
+        outputs.any(|(output, role)| role == Role::Change && flow::is_round(output))
     }
 
     /// The outcome for a caller that knows which locks do not belong to recipients.
