@@ -5,11 +5,11 @@
 //! which takes a few milliseconds.
 
 use std::sync::OnceLock;
-use std::time::Instant;
 
-use crate::prepared::{Kernel, Prepared};
+use crate::prepared::Kernel;
 use crate::scalar::Scalar;
 use crate::sha2_crate::Sha2Crate;
+use crate::timing;
 
 /// The name of the kernel that runs everywhere.
 pub const PORTABLE: &str = "scalar";
@@ -92,20 +92,11 @@ fn measure(kernels: &[&'static dyn Kernel]) -> Vec<Calibrated> {
         kernels.iter().map(|kernel| Calibrated { kernel: *kernel, hashes_per_second: 0.0 }).collect();
     for _ in 0..TURNS {
         for it in &mut all {
-            it.hashes_per_second = it.hashes_per_second.max(rate(it.kernel));
+            let rate = timing::hash_rate(it.kernel, it.kernel.versions(), HASHES);
+            it.hashes_per_second = it.hashes_per_second.max(rate);
         }
     }
     all
-}
-
-fn rate(kernel: &dyn Kernel) -> f64 {
-    let versions: Vec<u32> = (0..).take(kernel.versions()).collect();
-    // No hash is zero.
-    let prepared = Prepared::with_versions(&[0x5a; 80], &[0; 32], &versions);
-    let nonces = HASHES / u32::try_from(versions.len()).unwrap_or(HASHES).max(1);
-    let began = Instant::now();
-    kernel.scan(&prepared, 0..=nonces - 1, &mut Vec::new());
-    f64::from(nonces) * versions.len() as f64 / began.elapsed().as_secs_f64().max(1e-9)
 }
 
 /// A chain of rotations and additions, which take a cycle each. Its time tells the processor's clock. It is here because

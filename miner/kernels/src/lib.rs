@@ -18,6 +18,8 @@
 //! | `candidates` | finds the hits among a kernel's candidates |
 //! | `bound` | the fewest cycles that a hash can take on this processor |
 //! | `double_hash` | the double hash with every shortcut, as a macro over a kernel's operations |
+//! | `orders` | the loop over nonces and versions |
+//! | `timing` | times kernels for a moment |
 //! | [`scalar`] | the portable kernel, one nonce at a time |
 //! | [`sha2_crate`] | the sha2 crate's compression function, to compare our own kernels with |
 //! | `avx2` | eight nonces in a vector (x86-64) |
@@ -34,6 +36,8 @@
 
 #[macro_use]
 mod double_hash;
+#[macro_use]
+mod orders;
 
 #[cfg(target_arch = "aarch64")]
 pub mod aarch64;
@@ -53,6 +57,7 @@ pub mod sha2_crate;
 #[cfg(target_arch = "x86_64")]
 pub mod sha_ni;
 mod start;
+mod timing;
 pub mod work;
 
 pub use engine::schedule::chance;
