@@ -55,16 +55,7 @@ impl Processor {
     /// `None` if this processor is not in the list.
     #[cfg(target_arch = "x86_64")]
     pub fn this() -> Option<Processor> {
-        let Signature { maker, family, model } = Signature::read();
-        let (words, avx2, avx512, sha) = match (&maker, family, model) {
-            // Skylake to Tiger Lake, with their Xeons.
-            (b"Genu", 6, 78 | 85 | 94 | 106 | 108 | 126 | 140..=142 | 158 | 165) => (4.0, 3.0, 2.0, 1.0 / 3.0),
-            // Sapphire Rapids and Emerald Rapids.
-            (b"Genu", 6, 143 | 207) => (5.0, 3.0, 2.0, 1.0 / 3.0),
-            (b"Auth", ZEN_3_AND_4, _) => (4.0, 4.0, 2.0, 1.0),
-            _ => return None,
-        };
-        Some(Processor { words, avx2, avx512, sha })
+        Signature::read().processor()
     }
 
     #[cfg(target_arch = "x86_64")]
@@ -102,5 +93,55 @@ impl Signature {
             family: (bits >> 8 & 0xf) + (bits >> 20 & 0xff),
             model: (bits >> 4 & 0xf) + (bits >> 12 & 0xf0),
         }
+    }
+
+    /// A processor with two kinds of cores has the figures of the faster kind.
+    fn processor(&self) -> Option<Processor> {
+        const SKYLAKE: Processor = Processor { words: 4.0, avx2: 3.0, avx512: 2.0, sha: 1.0 / 3.0 };
+        const ALDER_LAKE: Processor = Processor { words: 5.0, ..SKYLAKE };
+        const ZEN_3: Processor = Processor { words: 4.0, avx2: 4.0, avx512: 2.0, sha: 1.0 };
+        const ZEN_5: Processor = Processor { words: 6.0, avx2: 4.0, avx512: 4.0, sha: 0.5 };
+
+        match (&self.maker, self.family, self.model) {
+            // Skylake to Comet Lake, and Cannon Lake, with their Xeons.
+            (b"Genu", 6, 78 | 85 | 94 | 102 | 142 | 158 | 165 | 166) => Some(SKYLAKE),
+            // Ice Lake with its Xeons, Lakefield, Tiger Lake and Rocket Lake.
+            (b"Genu", 6, 106 | 108 | 125 | 126 | 138 | 140 | 141 | 167) => Some(SKYLAKE),
+            // Alder Lake, Raptor Lake and Meteor Lake.
+            (b"Genu", 6, 151 | 154 | 170 | 172 | 183 | 186 | 191) => Some(ALDER_LAKE),
+            // Sapphire Rapids and Emerald Rapids.
+            (b"Genu", 6, 143 | 207) => Some(ALDER_LAKE),
+
+            (b"Auth", ZEN_3_AND_4, _) => Some(ZEN_3),
+            // These laptop models compute a vector of 512 bits in two halves.
+            (b"Auth", 26, 0x20..=0x2f | 0x60..=0x6f) => Some(Processor { avx512: 2.0, ..ZEN_5 }),
+            // The family's other models are Zen 6.
+            (b"Auth", 26, 0x00..=0x1f | 0x40..=0x4f | 0x70..=0x7f | 0xd0..=0xd7) => Some(ZEN_5),
+
+            _ => None,
+        }
+    }
+}
+
+#[cfg(all(test, target_arch = "x86_64"))]
+mod tests {
+    use super::Signature;
+
+    #[test]
+    fn the_processors_of_the_book_are_known() {
+        let intel = |model| Signature { maker: *b"Genu", family: 6, model }.processor().map(|it| it.words);
+        assert_eq!(intel(0x3d), None, "Broadwell");
+        assert_eq!(intel(0x55), Some(4.0), "Skylake's Xeon");
+        assert_eq!(intel(0xa7), Some(4.0), "Rocket Lake");
+        assert_eq!(intel(0x97), Some(5.0), "Alder Lake");
+        assert_eq!(intel(0xb7), Some(5.0), "Raptor Lake");
+        assert_eq!(intel(0xcf), Some(5.0), "Emerald Rapids");
+
+        let amd = |family, model| Signature { maker: *b"Auth", family, model }.processor().map(|it| it.avx512);
+        assert_eq!(amd(23, 0x31), None, "Zen 2");
+        assert_eq!(amd(25, 0x11), Some(2.0), "Zen 4");
+        assert_eq!(amd(26, 0x02), Some(4.0), "Zen 5 in a server");
+        assert_eq!(amd(26, 0x24), Some(2.0), "Zen 5 in a laptop");
+        assert_eq!(amd(26, 0x50), None, "Zen 6");
     }
 }
