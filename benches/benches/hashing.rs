@@ -31,9 +31,14 @@ impl fmt::Display for Contender {
     }
 }
 
-/// Each kernel with one version, and with the number that it prefers.
+/// Each kernel in each of its orders, with one version and with the number that it prefers.
 fn contenders() -> impl Iterator<Item = Contender> {
-    kernel::all().iter().copied().filter(|kernel| kernel.is_available()).flat_map(|kernel| {
+    let kernels = kernel::all().iter().flat_map(|kernel| match kernel.orders() {
+        [] => std::slice::from_ref(kernel),
+        orders => orders,
+    });
+
+    kernels.copied().filter(|kernel| kernel.is_available()).flat_map(|kernel| {
         let one = Contender { kernel, versions: 1 };
         let many = Contender { kernel, versions: kernel.versions() };
         std::iter::once(one).chain((many.versions > 1).then_some(many))

@@ -6,17 +6,29 @@ use std::arch::x86_64::{
     _mm512_shuffle_epi8, _mm512_srli_epi32, _mm512_ternarylogic_epi32, _mm512_testn_epi32_mask, _mm512_xor_si512,
 };
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
 
 use tally_lanes::opaque;
 
 use crate::bound::{self, Processor};
 use crate::prepared::{Hit, Kernel, Prepared};
+use crate::timing;
 
-pub(crate) struct Avx512;
+/// The kernel, with the order of its hashes.
+pub(crate) enum Avx512 {
+    Serial,
+    Overlapped,
+    /// The one that is faster on this processor. Users see only this one.
+    FasterOrder,
+}
 
 impl Kernel for Avx512 {
     fn name(&self) -> &'static str {
-        "avx512"
+        match self {
+            Avx512::Serial => "avx512, serial",
+            Avx512::Overlapped => "avx512, overlapped",
+            Avx512::FasterOrder => "avx512",
+        }
     }
 
     fn description(&self) -> &'static str {
@@ -28,18 +40,46 @@ impl Kernel for Avx512 {
     }
 
     fn versions(&self) -> usize {
-        16
+        VERSIONS
     }
 
     fn cycles_at_least(&self, versions: usize) -> Option<f64> {
         Some(bound::instructions(bound::AVX512, versions) / Processor::this()?.avx512 / LANES as f64)
     }
 
+    fn orders(&self) -> &'static [&'static dyn Kernel] {
+        &ORDERS
+    }
+
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>) {
         assert!(self.is_available(), "this processor lacks the instructions of the kernel avx512");
-        // SAFETY: the processor has every feature that `scan` is compiled for, as the line above checks.
+        let scan = match self {
+            Avx512::Serial => scan,
+            Avx512::Overlapped => overlapped_scan,
+            Avx512::FasterOrder => return faster_order(prepared, &nonces).scan(prepared, nonces, hits),
+        };
+        // SAFETY: the processor has every feature that `scan` is compiled for, as the assertion checks.
         unsafe { scan(prepared, nonces, hits) }
     }
+}
+
+const VERSIONS: usize = 16;
+const ORDERS: [&dyn Kernel; 2] = [&Avx512::Serial, &Avx512::Overlapped];
+
+/// Overlapping gains only where vector units are idle, so the first scan times both orders. A single version is timed
+/// apart, because the serial order then keeps its schedule in registers.
+fn faster_order(prepared: &Prepared, nonces: &RangeInclusive<u32>) -> &'static dyn Kernel {
+    static WITH_ONE_VERSION: LazyLock<&dyn Kernel> = LazyLock::new(|| timing::faster_of(ORDERS, 1));
+    static WITH_SEVERAL: LazyLock<&dyn Kernel> = LazyLock::new(|| timing::faster_of(ORDERS, VERSIONS));
+
+    let versions = prepared.midstates().len();
+    let hashes = nonces.clone().count().saturating_mul(versions);
+
+    // The overlapped order takes one step more. In a shorter scan than the timed ones, that may outweigh its gain.
+    if hashes < timing::TURN_HASHES as usize {
+        return &Avx512::Serial;
+    }
+    if versions == 1 { *WITH_ONE_VERSION } else { *WITH_SEVERAL }
 }
 
 type Word = __m512i;
@@ -124,3 +164,4 @@ fn lanes_without(bits: u32, words: Word) -> u32 {
 
 double_hash!(#[target_feature(enable = "avx512f,avx512bw")]);
 scan!(#[target_feature(enable = "avx512f,avx512bw")]);
+overlapped_scan!(#[target_feature(enable = "avx512f,avx512bw")]);

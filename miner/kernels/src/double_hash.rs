@@ -15,8 +15,8 @@
 //! - the second block's message schedule, if several versions of a header are tried, because it is the same for all of
 //!   them. It is computed once with the round constants, and read from memory for each version.
 //!
-//! A lane has one hash under way. The processor begins the next rounds while it waits for a result, and the instructions
-//! for two hashes would not fit its caches.
+//! `FirstHash` and `SecondHash` advance one round at a time, so that a kernel can run them one after the other or side
+//! by side. `orders.rs` has both orders.
 //!
 //! Each round makes its `e`, and then the `a` of the round before. After that, nobody reads the oldest word of either half
 //! again, so an instruction may overwrite it. Otherwise the compiler would have to copy it first, because instructions for

@@ -27,7 +27,7 @@ pub fn all() -> &'static [&'static dyn Kernel] {
         #[cfg(target_arch = "x86_64")]
         &crate::sha_ni::ShaNi,
         #[cfg(target_arch = "x86_64")]
-        &crate::avx512::Avx512,
+        &crate::avx512::Avx512::FasterOrder,
     ]
 }
 

@@ -18,7 +18,7 @@
 //! | `candidates` | finds the hits among a kernel's candidates |
 //! | `bound` | the fewest cycles that a hash can take on this processor |
 //! | `double_hash` | the double hash with every shortcut, as a macro over a kernel's operations |
-//! | `orders` | the loop over nonces and versions |
+//! | `orders` | the loop over nonces and versions: one hash after the other, or overlapped |
 //! | `timing` | times kernels for a moment |
 //! | [`scalar`] | the portable kernel, one nonce at a time |
 //! | [`sha2_crate`] | the sha2 crate's compression function, to compare our own kernels with |

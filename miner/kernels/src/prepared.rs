@@ -130,6 +130,11 @@ pub trait Kernel: Send + Sync {
         None
     }
 
+    /// If the kernel chooses between [orders](crate::orders) of its hashes: the same kernel, once with each order.
+    fn orders(&self) -> &'static [&'static dyn Kernel] {
+        &[]
+    }
+
     /// Tries all prepared versions with all nonces of the range. Appends those to `hits` whose hash is at most the
     /// target, each once, in any order.
     fn scan(&self, prepared: &Prepared, nonces: RangeInclusive<u32>, hits: &mut Vec<Hit>);

@@ -1,6 +1,7 @@
 //! Every kernel against the plainest implementation there is: hash all 80 bytes with sha2, compare all 32 bytes.
 
 use proptest::prelude::{any, proptest};
+use proptest::sample::select;
 use proptest::test_runner::Config;
 use std::ops::RangeInclusive;
 use tally_kernels::sha256::{meets, sha256d};
@@ -10,8 +11,16 @@ use tally_kernels::{Hit, Kernel, Prepared, kernel};
 const CASES: u32 = if cfg!(miri) { 1 } else { 48 };
 const LENGTH_MAX: u32 = if cfg!(miri) { 12 } else { 1200 };
 
+/// Three of the widest vectors: a pipeline's first step, its last one, and one between them.
+const SHORT_LENGTH_MAX: u32 = if cfg!(miri) { 3 } else { 48 };
+
+/// Up to one more than most kernels prefer, and the most that any kernel prefers.
+const VERSION_COUNTS: &[u32] = &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 64];
+
+/// Each kernel that runs here, and each of its orders, also the one that this processor would not choose.
 fn kernels() -> impl Iterator<Item = &'static dyn Kernel> {
-    kernel::all().iter().copied().filter(|kernel| kernel.is_available())
+    let orders = kernel::all().iter().flat_map(|kernel| kernel.orders());
+    kernel::all().iter().chain(orders).copied().filter(|kernel| kernel.is_available())
 }
 
 fn hash_with(header: &[u8; 80], version: u32, nonce: u32) -> [u8; 32] {
@@ -78,7 +87,7 @@ proptest! {
     #[test]
     fn no_kernel_misses_or_invents_a_hit(
         front in any::<[u8; 32]>(), middle in any::<[u8; 32]>(), back in any::<[u8; 16]>(),
-        top in 1_u8.., start in any::<u32>(), length in 1..LENGTH_MAX, count in 1_u32..=17,
+        top in 1_u8.., start in any::<u32>(), length in 1..LENGTH_MAX, count in select(VERSION_COUNTS),
     ) {
         let header = header_of(front, middle, back);
         let mut target = [0xff; 32];
@@ -108,20 +117,43 @@ proptest! {
     }
 }
 
+/// Scans every short range at both ends of the nonces. With the first target every hash is a hit, so none may be lost.
+/// With the second a quarter are, so a hash must be compared under its own nonce and version.
+fn check_short_ranges(header: &[u8; 80], versions: &[u32]) {
+    for length in 1..=SHORT_LENGTH_MAX {
+        for nonces in [0..=length - 1, u32::MAX - (length - 1)..=u32::MAX] {
+            for target in [[0xff; 32], [0x3f; 32], [0; 32]] {
+                let expected = naive(header, &target, versions, nonces.clone());
+
+                for kernel in kernels() {
+                    let hits = scan(kernel, header, &target, versions, nonces.clone());
+                    assert_eq!(hits, expected, "{}, {} versions, {nonces:?}", kernel.name(), versions.len());
+                }
+            }
+        }
+    }
+}
+
 #[test]
 fn both_ends_of_the_nonces_are_tried() {
     let header = header_of([3; 32], [5; 32], [7; 16]);
-    for length in if cfg!(miri) { 1..=3 } else { 1..=40 } {
-        for nonces in [0..=length - 1, u32::MAX - (length - 1)..=u32::MAX] {
-            for versions in [versions(1), versions(2)] {
-                let everything = naive(&header, &[0xff; 32], &versions, nonces.clone());
-                assert_eq!(everything.len(), length as usize * versions.len());
-                for kernel in kernels() {
-                    let found = |target| scan(kernel, &header, &target, &versions, nonces.clone());
-                    assert_eq!(found([0xff; 32]), everything, "{}", kernel.name());
-                    assert_eq!(found([0; 32]), [], "{}", kernel.name());
-                }
-            }
+    assert_eq!(naive(&header, &[0xff; 32], &versions(2), u32::MAX - 2..=u32::MAX).len(), 6);
+
+    for count in [1, 2] {
+        check_short_ranges(&header, &versions(count));
+    }
+}
+
+proptest! {
+    #![proptest_config(Config { cases: 1, max_shrink_iters: 0, failure_persistence: None, ..Config::default() })]
+
+    #[test]
+    #[ignore = "long"]
+    fn short_ranges_agree_for_any_number_of_versions(
+        front in any::<[u8; 32]>(), middle in any::<[u8; 32]>(), back in any::<[u8; 16]>(),
+    ) {
+        for count in VERSION_COUNTS {
+            check_short_ranges(&header_of(front, middle, back), &versions(*count));
         }
     }
 }

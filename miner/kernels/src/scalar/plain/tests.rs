@@ -1,5 +1,11 @@
-use super::{SharedSchedule, first_hash, nonces_from, second_hash, single_first_hash};
-use crate::prepared::Prepared;
+use std::ops::RangeInclusive;
+
+use super::{
+    FirstHash, LANES, SecondHash, SharedSchedule, Word, first_hash, lanes_without, nonces_from, scan, second_hash,
+    single_first_hash, splat,
+};
+use crate::candidates;
+use crate::prepared::{Hit, Prepared};
 use crate::sha256::sha256d;
 use crate::start::{FixedWords, Start};
 
@@ -17,6 +23,26 @@ fn shortcuts_do_not_change_the_hash() {
         schedule.compute(nonce, &fixed);
         for digest in [first_hash(&start, nonce, &schedule), single_first_hash(&start, nonce, &fixed)] {
             assert_eq!(second_hash(&digest).to_be_bytes(), sha256d(&header)[28..], "seed {seed}");
+        }
+    }
+}
+
+overlapped_scan!();
+
+/// With single numbers as words, so that a processor without AVX-512 tests the overlapped order too.
+#[test]
+fn both_orders_find_the_same_hits() {
+    for target in [[0xff; 32], [0x3f; 32]] {
+        for versions in [&[7][..], &[7, 8, 9]] {
+            let prepared = Prepared::with_versions(&[0x5a; 80], &target, versions);
+
+            let mut serial = Vec::new();
+            scan(&prepared, 5..=24, &mut serial);
+            let mut overlapped = Vec::new();
+            overlapped_scan(&prepared, 5..=24, &mut overlapped);
+
+            assert!(!serial.is_empty());
+            assert_eq!(overlapped, serial);
         }
     }
 }
