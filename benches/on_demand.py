@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Measures blocks on demand, and the way back to a saved state, in turns with another build.
+"""Measures blocks on demand, and the way back to a saved state.
 
   cargo build --release --bin tally
-  benches/on_demand.py target/release/tally ../before/target/release/tally
+  benches/on_demand.py target/release/tally
+  benches/on_demand.py target/release/tally ../before/target/release/tally    # in turns with another build
 
-A build without `testnet restore` goes back with `down --delete` and `up --from`. The networks are in the directory for temporary files, so
-their blocks reach a disk only if that directory is on one.
+The networks are in the directory for temporary files, so their blocks reach a disk only if that directory is on one.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ class Testnet:
     program: Path
     home: Path
 
-    def run(self, *words: object) -> str:
+    def run(self, *words: object) -> None:
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.home)}
         command = [str(self.program), "testnet", *map(str, words)]
-        return subprocess.run(command, cwd=self.home, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True).stdout
+        subprocess.run(command, cwd=self.home, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=True)
 
     def seconds_of(self, *words: object) -> float:
         began = time.perf_counter()
@@ -76,9 +76,7 @@ def going_back(program: Path) -> float:
         net.run("pay", 1)
         net.run("mine")
 
-        if " restore " in net.run("--help"):
-            return net.seconds_of("restore", "start.tar.gz")
-        return net.seconds_of("down", "--delete") + net.seconds_of("up", "--detach", "--from", "start.tar.gz")
+        return net.seconds_of("restore", "start.tar.gz")
 
 
 ROWS: dict[str, Callable[[Path], float]] = {
@@ -93,19 +91,20 @@ ROWS: dict[str, Callable[[Path], float]] = {
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", type=Path, help="the `tally` to measure")
-    parser.add_argument("other", type=Path, help="the one to compare it with")
+    parser.add_argument("other", type=Path, nargs="?", help="one to compare it with")
     parser.add_argument("--pairs", type=int, default=3, help="runs of each")
     options = parser.parse_args()
 
-    print(f"{'medians':34} {'program':>10} {'other':>10}  ratio")
-    for name, measure in ROWS.items():
-        own: list[float] = []
-        other: list[float] = []
-        for _ in range(options.pairs):
-            own.append(measure(options.program.resolve()))
-            other.append(measure(options.other.resolve()))
+    programs = [path.resolve() for path in (options.program, options.other) if path]
 
-        print(f"{name:34} {median(own) * 1e3:7.0f} ms {median(other) * 1e3:7.0f} ms  {median(own) / median(other):5.2f}", flush=True)
+    print(f"{'medians':34} {'program':>10}" + (f" {'other':>10}  ratio" if options.other else ""))
+    for name, measure in ROWS.items():
+        turns = [[measure(program) for program in programs] for _ in range(options.pairs)]
+        medians = [median(seconds) for seconds in zip(*turns, strict=True)]
+
+        times = " ".join(f"{seconds * 1e3:7.0f} ms" for seconds in medians)
+        ratio = f"  {medians[0] / medians[1]:5.2f}" if options.other else ""
+        print(f"{name:34} {times}{ratio}", flush=True)
 
 
 if __name__ == "__main__":
