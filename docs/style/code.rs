@@ -35,10 +35,8 @@ const PURE_LINT: &str = "clippy::disallowed_methods";
 /// The browser gives random bytes to `getrandom` here, because a WebAssembly module has no other source.
 const PHONE_EXPORTS: &str = "testnet/course/class/phone/src/exports.rs";
 
-/// The wallet's program. The rest of the crate is a library that does not know it, and these words would tie the two together.
-const WALLET_PROGRAM: &str = "wallet/src/program/";
-const WALLET_PROGRAM_WORDS: [&str; 7] =
-    ["crate::program", "clap", "clap_complete", "TypedSecret", "unbuffered_input", "qrcode", "stdin"];
+/// Only the wallet's program reads arguments and asks.
+const WALLET_PROGRAM_WORDS: [&str; 4] = ["clap", "TypedSecret", "unbuffered_input", "stdin"];
 
 /// Only the wallet's program prints. The library reports events, so none of its modules may have these words.
 const WALLET_PRINTING_WORDS: [&str; 8] = [
@@ -57,11 +55,11 @@ const WALLET_DOOR_WORDS: [&str; 5] = ["std::fs", "std::env", "std::net", "std::p
 
 /// The only modules of the wallet's library that may have them, each with the reason.
 const WALLET_DOORS: [(&str, &str); 5] = [
-    ("wallet/src/sources/mod.rs", "asks several nodes at once, in threads"),
-    ("wallet/src/files/", "the wallet file and those beside it"),
-    ("wallet/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
-    ("wallet/src/sources/light/client.rs", "connections to peers"),
-    ("wallet/src/sources/light/by_identity.rs", "the same over QUIC"),
+    ("wallet/library/src/sources/mod.rs", "asks several nodes at once, in threads"),
+    ("wallet/library/src/files/", "the wallet file and those beside it"),
+    ("wallet/library/src/sources/light/memory.rs", "what light mode keeps beside the wallet"),
+    ("wallet/library/src/sources/light/client.rs", "connections to peers"),
+    ("wallet/library/src/sources/light/by_identity.rs", "the same over QUIC"),
 ];
 
 /// The files of all crates and modules that turn `lint` on at their top.
@@ -148,11 +146,7 @@ fn the_consensus_rules_keep_no_state() {
 #[test]
 fn the_wallet_library_does_not_know_its_program() {
     let mut complaints = Vec::new();
-    for file in workspace::files("wallet/src", &["rs"]).iter().map(SourceFile::without_tests) {
-        let is_program = file.path.starts_with(WALLET_PROGRAM) || file.path == "wallet/src/main.rs";
-        if is_program {
-            continue;
-        }
+    for file in workspace::files("wallet/library/src", &["rs"]).iter().map(SourceFile::without_tests) {
         complaints.extend(uses(&file, WALLET_PROGRAM_WORDS));
         complaints.extend(uses(&file, WALLET_PRINTING_WORDS));
         if !WALLET_DOORS.iter().any(|(door, _)| file.path.starts_with(door)) {

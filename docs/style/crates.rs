@@ -34,7 +34,7 @@ const BANS: &[Ban] = &[
     Ban { importers: &["node/", "wallet/", "miner/"], forbidden: &["testnet/"], reason: "it works without a testnet" },
     Ban {
         importers: &["node/", "wallet/", "miner/", "testnet/"],
-        forbidden: &["node/daemon", "wallet", "miner/app", "testnet/cli"],
+        forbidden: &["node/daemon", "wallet/cli", "miner/app", "testnet/cli"],
         reason: "only `tally` imports a program",
     },
     Ban {

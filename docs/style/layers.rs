@@ -37,8 +37,7 @@ const MODULES: &[Layered] = &[
     Layered { root: "testnet/sim/src/world/mod.rs", first_above_parts: Some("outputs") },
     Layered { root: "testnet/sim/src/play/mod.rs", first_above_parts: Some("controls") },
     Layered { root: "testnet/sim/src/play/attackers/mod.rs", first_above_parts: None },
-    Layered { root: "wallet/src/payments/mod.rs", first_above_parts: None },
-    Layered { root: "wallet/src/program/mod.rs", first_above_parts: None },
+    Layered { root: "wallet/library/src/payments/mod.rs", first_above_parts: None },
 ];
 
 /// Files that may import a name from above, because the two describe each other.

@@ -17,7 +17,7 @@ use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 use tally_process::tally::TALLY;
 use tally_process::{arguments, help, lines};
-use tally_wallet::program::show::{self, ShowArgs};
+use tally_wallet::show::{self, ShowArgs};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -33,7 +33,7 @@ A link to tally with the name miner, node, testnet or wallet starts that program
 
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut text = concat!(env!("CARGO_PKG_VERSION"), "\ncommit ", env!("TALLY_COMMIT")).to_owned();
-    for (format, version) in tally_node::commands::FORMATS.into_iter().chain(tally_wallet::program::FORMATS) {
+    for (format, version) in tally_node::commands::FORMATS.into_iter().chain(tally_wallet::FORMATS) {
         // Writing into a text cannot fail.
         let _ = write!(text, "\n{format} {version}");
     }
@@ -52,7 +52,7 @@ pub fn command() -> Command {
         .arg_required_else_help(true)
         .subcommands([
             tally_testnet::commands::Args::command(),
-            tally_wallet::program::args::Arguments::command(),
+            tally_wallet::args::Arguments::command(),
             ShowArgs::command(),
             tally_node::commands::Cli::command(),
             tally_miner::program::args::Cli::command(),

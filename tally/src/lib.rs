@@ -75,7 +75,7 @@ fn run(call: Call) -> ExitCode {
         Some("miner") => tally_miner::program::main(arguments),
         Some("node") => tally_node::commands::main(arguments),
         Some("testnet") => tally_testnet::commands::main(arguments),
-        Some("wallet") => tally_wallet::program::main(arguments),
+        Some("wallet") => tally_wallet::main(arguments),
         _ => cli::main(&arguments),
     }
 }

@@ -15,7 +15,7 @@ fn a_day_in_a_clone() {
     user.start_testnet();
     assert!(user.directory.join("testnet/data/network.toml").exists());
 
-    user.directory.push("wallet/src");
+    user.directory.push("wallet/cli");
     fs::create_dir_all(&user.directory).unwrap();
     spend_a_day(&user);
 }

@@ -3,7 +3,7 @@
 use clap::error::ErrorKind;
 use serde_json::Value;
 use tally_testing::isolated;
-use tally_wallet::program::args::Arguments;
+use tally_wallet::args::Arguments;
 
 use crate::program::Said;
 use crate::view::list;

@@ -5,9 +5,9 @@ use std::sync::mpsc::{Receiver, Sender};
 
 use serde_json::Value;
 use tally_testing::isolated;
-use tally_wallet::files::failpoint;
-use tally_wallet::program::args::Arguments;
-use tally_wallet::program::{self, Notices, ProgramError};
+use tally_wallet::args::Arguments;
+use tally_wallet::{Notices, ProgramError};
+use tally_wallet_library::files::failpoint;
 
 /// A point of [`failpoint::NAMES`] at which the program is killed, and the visit, from 1.
 pub type Crash = (&'static str, u32);
@@ -97,7 +97,7 @@ pub fn run(arguments: &[String], fate: Fate) -> Said {
         Err(error) => return Said { result: Err(Failure::Refused(error.to_string())), notices: Vec::new() },
     };
     let collector = Notices::default();
-    let command = || program::run(arguments, &collector);
+    let command = || tally_wallet::run(arguments, &collector);
     let (outcome, mut notices) = collector.collect(|| match fate {
         Fate::Undisturbed => Ok(command()),
         Fate::Killed(crash) => crash_at(crash, command),

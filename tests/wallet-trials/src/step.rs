@@ -1,6 +1,6 @@
 //! The steps of a trial. A step names nothing by its id, but picks from what exists when it runs. So it still makes sense when others are left out.
 
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 use crate::border::Fault;
 use crate::numbers::Numbers;

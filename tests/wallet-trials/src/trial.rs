@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 use crate::act;
 use crate::checkers::sent::sent_by;

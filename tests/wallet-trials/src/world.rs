@@ -9,7 +9,7 @@ use std::{fs, thread};
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
 use tally_process::shell;
-use tally_wallet::keys::Words;
+use tally_wallet_core::keys::Words;
 use tempfile::TempDir;
 
 use crate::border::{Border, Fault};

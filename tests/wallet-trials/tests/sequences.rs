@@ -25,7 +25,7 @@ use tally_trials::consent::ConsentTrial;
 use tally_trials::deal;
 use tally_trials::trial::{Outcome, Trial};
 use tally_trials::world::Light;
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 /// The number of sequences without an option, where `CI` is set.
 const SEQUENCES: u32 = 6;

@@ -15,7 +15,7 @@
 //!    wait for the end of the turn, when the changes go to the store.
 //! 6. **Miners.** The driver sees the event and tells them to ask for work again (`publish_event` in
 //!    `node/daemon/src/driver/publisher.rs`). [`Node::template`] always builds on the tip.
-//! 7. **Wallets** are not notified. Each looks at the chain when its owner runs a command (`wallet/src/sources/scan.rs`).
+//! 7. **Wallets** are not notified. Each looks at the chain when its owner runs a command (`wallet/library/src/sources/scan.rs`).
 //!
 //! A long reorganisation takes several ticks, and pauses at tips that are worse than the old one. The mempool waits for
 //! the end ([`Mempool::follow`](crate::mempool::Mempool::follow)).

@@ -9,7 +9,7 @@ use tally_primitives::block::Block;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, LockHash, MerkleRoot, Txid};
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
-use tally_wallet::policies::UnixTime;
+use tally_wallet_core::policies::UnixTime;
 use tempfile::TempDir;
 
 use super::crowd;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::Output;
-use tally_wallet::files::replace::FileLock;
+use tally_wallet_library::files::replace::FileLock;
 
 use super::crowd;
 use super::options::CommandLine;

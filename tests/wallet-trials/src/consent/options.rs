@@ -43,7 +43,8 @@ const SWEEP: Group = &[
 
 const SIGN: Group = &[("--yes --output", Typed), ("--secret-file", Excused("a witness changes no input or output"))];
 
-const CONTRACT: Use = Excused("no `retry` signs for a contract; `deal` and `wallet/tests/contracts` judge its amounts");
+const CONTRACT: Use =
+    Excused("no `retry` signs for a contract; `deal` and `wallet/cli/tests/contracts` judge its amounts");
 
 /// The empty name stands for the options of every command.
 pub const MOVING_MONEY: &[(&str, &[Group])] = &[

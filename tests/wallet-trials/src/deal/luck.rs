@@ -1,7 +1,7 @@
 //! Trouble with single commands.
 
 use tally_testing::port::ClosedPort;
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 use crate::numbers::Numbers;
 use crate::program::Said;

@@ -6,7 +6,7 @@ use clap::{Command, CommandFactory};
 use tally_testing::{programs, rounds};
 use tally_trials::consent::ConsentTrial;
 use tally_trials::consent::options::{HARMLESS, MOVING_MONEY, options_of};
-use tally_wallet::program::args::Arguments;
+use tally_wallet::args::Arguments;
 
 #[test]
 fn the_program_does_only_what_was_agreed() {

@@ -9,7 +9,7 @@ use tally_trials::ledger::Ledger;
 use tally_trials::node::nobody;
 use tally_trials::view::list;
 use tally_trials::world::{Light, WalletId, World};
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 use crate::support::{TALLY, assert_sound, entry, pay, world};
 

@@ -6,7 +6,7 @@ use tally_trials::deal::swap::agree;
 use tally_trials::node::nobody;
 use tally_trials::view::list;
 use tally_trials::world::{WalletId, World};
-use tally_wallet::files::failpoint;
+use tally_wallet_library::files::failpoint;
 
 use crate::support::{TALLY, assert_sound, confirmed, entry, pay, world};
 

@@ -13,7 +13,7 @@
 //! TALLY_WORLDS=large cargo test --release -p tally-wallet-core checker -- --include-ignored --nocapture
 //! ```
 //!
-//! The worlds have no amounts, fees or mined coins. `wallet/tests` and `tests/wallet-trials` have those.
+//! The worlds have no amounts, fees or mined coins. `wallet/cli/tests` and `tests/wallet-trials` have those.
 
 use super::owner::{self, Owner};
 use super::search::Promise::{self, ComesToAnEnd, PaysOnce, SendsOnlyWanted, TellsTheTruth};

@@ -1,0 +1,285 @@
+//! `send --wait` and `retry --wait`: follows the order without the wallet's lock, so that other commands can pay, bump and cancel.
+//!
+//! If a snapshot or light mode hides the block of a finished order, its stored outcome counts.
+
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+use std::{mem, process};
+
+use serde_json::{Value, json};
+use tally_primitives::hash::Txid;
+use tally_process::{lines, signals, wrap};
+use tally_wallet_core::ledger::{ChangeSet, confirmations};
+use tally_wallet_core::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
+use tally_wallet_library::files::waiter::Waiter;
+use tally_wallet_library::files::wallet_file::FileError;
+use tally_wallet_library::payments::{
+    LockedState, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history,
+};
+use tally_wallet_library::sources::Scope;
+
+use super::paying::{Sent, Session};
+use super::reporting::EarlyReport;
+use super::{Printed, Reported, sent_in, to_json};
+use crate::advice::for_wallet;
+use crate::outbid::{FeeAdvice, find_outbid, find_remedy, how_to_pay_more};
+use crate::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
+use crate::{Code, Context, ProgramError};
+
+/// Prints an order that needs no new transaction.
+pub(super) fn report_earlier(
+    mut session: Session<'_>,
+    receipt: &Receipt,
+    args: WaitArgs,
+) -> Result<Printed, ProgramError> {
+    if receipt.pays_otherwise {
+        return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
+    }
+
+    let mut receipt = receipt.clone();
+    if session.online.nodes.is_pinned() && receipt.status == Status::Unsent && !session.consent.dry_run {
+        session.synced.resend_attempt(&mut session.online, receipt.txid)?;
+        if session.synced.view().has(&receipt.txid) {
+            receipt.status = Status::Pending;
+        }
+    }
+
+    let sent = Sent::before(&session.synced, &receipt);
+    Ok(report(session, sent, args))
+}
+
+/// Prints the payment, and waits for it if `args` ask for that. JSON is one object at the end.
+pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printed {
+    let is_waiting = args.wait.is_some() && !session.consent.dry_run && !sent.is_unanswered();
+    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| session.synced.book().reference(id)) else {
+        return sent.report(session);
+    };
+
+    let Session { context, mut online, mut synced, .. } = session;
+    if sent.is_draft() {
+        return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
+    }
+
+    let failure = |source| ProgramError::Wait { order, source };
+    let mut report = json!(sent);
+
+    // The node's answer cannot wait for the result. Without it, the next command only prints a note.
+    let _ = synced.store(&mut online.wallet, &ChangeSet::default());
+    let waiter = Waiter::mark(&context.wallet, order);
+    let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
+    let mut synced = synced.unlock();
+    let waiter = report_interruption(context, order, &report, waiter, Arc::clone(&early));
+    if !context.json {
+        // Printing the result reports a closed output.
+        early.print(&wrap::for_stdout(&sent.text(context)));
+    }
+
+    // Nothing can change a settled order, and its receipt may be in the archive.
+    let open = Some(order).filter(|_| sent.status != Some(Status::Settled));
+    let result = follow(context, &mut online, &mut synced, open, sent.txid, args);
+
+    if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&synced, order)) {
+        extend(&mut report, json!({ "txid": txid, "fee": fee, "size": size, "status": status }));
+    }
+    extend(&mut report, json!(result.as_ref().ok()));
+    let text = result.as_ref().map_or_else(|_| "Not confirmed.".to_owned(), ToString::to_string);
+
+    // A script with `--timeout` cannot tell a silent node from its time limit, so both end the doubt.
+    let has_result = match result {
+        Ok(_) | Err(WaitError::TimedOut { .. }) => true,
+        Err(WaitError::Unknown(_)) => args.timeout.is_some(),
+        Err(_) => false,
+    };
+    let reported = has_result.then(|| lock_again(context, online.wallet, synced, order)).flatten();
+    drop(waiter.lock().map(|mut waiter| waiter.take()));
+    let has_early_report = early.is_printed();
+    let printed =
+        Printed { done: sent_in([sent.txid]), reported, has_early_report, ..Printed::new(context, &report, text) };
+    printed.but(result.err().map(failure))
+}
+
+/// Checks a settled order against the node's chain, which may be another one by now.
+pub(super) fn wait_for_finished(
+    context: &Context,
+    mut online: OnlineWallet,
+    mut synced: SyncedState,
+    id: OrderId,
+    known: Option<Txid>,
+    args: WaitArgs,
+) -> Result<(), ProgramError> {
+    let order = synced.book().reference(id);
+    let is_unable_to_check = matches!(synced.blind_spots(), [BlindSpot::Snapshot(_) | BlindSpot::Policies]);
+
+    let result = match known.or(history::find_settlement(&online.wallet, &synced, &mut online.nodes, id)?) {
+        Some(txid) => follow(context, &mut online, &mut synced, None, txid, args).map(drop),
+        None if is_unable_to_check => Ok(()),
+        None => Err(unknown("the node's chain does not have the transaction that paid it")),
+    };
+    result.map_err(|source| ProgramError::Wait { order, source })
+}
+
+/// Waits for an order, or without one for this very transaction. Each sync that succeeds replaces `synced`.
+fn follow(
+    context: &Context,
+    online: &mut OnlineWallet,
+    synced: &mut SyncedState,
+    order: Option<OrderRef>,
+    txid: Txid,
+    args: WaitArgs,
+) -> Result<Confirmed, WaitError> {
+    let mut advice = FeeAdvice::new(&context.notices);
+
+    wait::poll(Instant::now(), txid, args, context.testnet().as_ref(), &context.notices, |txid, time_left| {
+        online.nodes.limit_calls(wait::call_limit(time_left, online.nodes.count()));
+        let progress = look(context, online, synced, order, txid)?;
+
+        if let Progress::Unconfirmed(txid) = progress {
+            let has_explained = match online.nodes.light_client().and_then(|client| client.height()) {
+                Some(tip) => advice.check_without_mempool(txid, tip),
+                None => advice.check(txid, || online.nodes.ask(|node| find_outbid(node, txid)).ok()?),
+            };
+            if has_explained && let Some(remedy) = find_remedy(online, synced, txid) {
+                context.notices.say(how_to_pay_more(context, remedy));
+            }
+        }
+        Ok(progress)
+    })
+}
+
+/// Ctrl-C ends the program at once, even while a node does not answer. The order stays in doubt.
+fn report_interruption(
+    context: &Context,
+    order: OrderRef,
+    report: &Value,
+    waiter: Option<Waiter>,
+    early: Arc<EarlyReport>,
+) -> Arc<Mutex<Option<Waiter>>> {
+    let json = context.json.then(|| to_json(report));
+    let error = ProgramError::Wait { order, source: WaitError::Interrupted };
+    let message = error.to_string();
+    let hint = error.hint().map(|hint| for_wallet(&hint, &context.command()));
+    let waiter = Arc::new(Mutex::new(waiter));
+
+    let shared = Arc::clone(&waiter);
+    let caught = signals::on_stop(move || {
+        // The guard keeps the wait from printing a second result.
+        let mut waiter = shared.lock();
+        drop(waiter.as_mut().map(|waiter| waiter.take()));
+        if let Some(json) = &json {
+            early.print(json);
+        }
+        early.store_interruption();
+        lines::failure(&message, hint.as_deref());
+        process::exit(Code::NotConfirmed as i32);
+    });
+    if let Err(error) = caught {
+        context.notices.warning(format_args!("Ctrl-C will end the wait for order {order} without a message: {error}"));
+    }
+    waiter
+}
+
+fn look(
+    context: &Context,
+    online: &mut OnlineWallet,
+    synced: &mut SyncedState,
+    order: Option<OrderRef>,
+    last: Txid,
+) -> Result<Progress, WaitError> {
+    let OnlineWallet { wallet, nodes } = online;
+    let check_order = |book: &Book| match order {
+        Some(order) if !order.means(book.reference(order.id())) => Err(WaitError::OrderGone),
+        _ => Ok(()),
+    };
+
+    // A look must not write the old chain's tip into a restored file. It may also read the file again.
+    wallet.file.refresh().map_err(unknown)?;
+    check_order(&wallet.file.state().book)?;
+
+    // Status changes of other orders are for the owner's next command.
+    let options = SyncOptions { is_background: true, ..SyncOptions::new(Scope::Coins) };
+    let newer = wallet.sync(nodes, options).inspect_err(|_| {
+        // A restarted node may have another port.
+        if let Ok(current) = context.nodes(&wallet.params) {
+            *nodes = current;
+        }
+    });
+    let older = mem::replace(synced, newer.map_err(unknown)?);
+    check_order(synced.book())?;
+
+    // Once for each block, so that a failure does not fill the screen.
+    if synced.snapshot.tip != older.snapshot.tip {
+        online.close_expiring_channels(&synced.snapshot, options.orders);
+    }
+    let OnlineWallet { wallet, nodes } = online;
+
+    let lost = |status| WaitError::Lost(format!("the order's status is '{status}'"));
+    let txid = match order.and_then(|order| receipt(synced, order)) {
+        None => match order.and_then(|order| synced.book().outcome(order.id())) {
+            None | Some(Status::Settled) => last,
+            Some(status) => return Err(lost(status)),
+        },
+        Some(Receipt { pays_otherwise: true, txid, .. }) => {
+            return Err(WaitError::Lost(format!("transaction {txid} has replaced it, and pays differently")));
+        }
+        Some(Receipt { status: Status::Paid | Status::Settled, txid, .. }) => txid,
+        Some(Receipt { status: Status::Pending | Status::Unsent, txid, .. }) => return Ok(Progress::Unconfirmed(txid)),
+        Some(Receipt { status: Status::Unknown, .. }) => return Err(unknown(BlindSpot::Policies)),
+        Some(Receipt { status: Status::Blocked, order: Some(id), .. }) if may_be_remade(wallet, synced, id) => {
+            return Ok(Progress::Unconfirmed(last));
+        }
+        Some(Receipt { status, .. }) if status.is_stopped() || !synced.snapshot.is_behind => return Err(lost(status)),
+        Some(_) => return Ok(Progress::Unconfirmed(last)),
+    };
+
+    // The ledger lacks a payment that touches only the coins of a policy.
+    let Some(height) = wallet.height_of(&txid) else {
+        return nodes.ask(|node| wait::locate(node, txid)).map_err(unknown);
+    };
+    let miner = nodes.ask(|node| node.block(&node.block_hash(height)?)).ok().and_then(|block| block.miner);
+    let confirmations = confirmations(Some(height), synced.snapshot.height);
+    Ok(Progress::Confirmed(Confirmed { txid, height, confirmations, miner }))
+}
+
+/// A `bump` or `cancel` removes a later payment a moment before it makes that payment again. It holds the wallet's lock
+/// in between.
+fn may_be_remade(wallet: &mut Wallet, synced: &SyncedState, id: OrderId) -> bool {
+    if let Err(FileError::Locked { .. }) = wallet.file.try_lock() {
+        return true;
+    }
+
+    let _ = wallet.file.refresh();
+    let newest = wallet.file.state().book.order(id).ok().and_then(|order| order.attempts().last());
+    newest.is_some_and(|attempt| synced.book().order_with(&attempt.txid).is_none())
+}
+
+fn receipt(synced: &SyncedState, order: OrderRef) -> Option<Receipt> {
+    let id = synced.check_reference(order).ok()?;
+    match synced.book().order(id) {
+        Ok(order) => synced.review().receipt(order),
+        Err(_) => synced.book().receipts().iter().find(|receipt| receipt.order == Some(id)).cloned(),
+    }
+}
+
+/// Printing the result ends the order's doubt. That needs no node, but it needs the newest book, because other commands
+/// have run in the meantime.
+fn lock_again(context: &Context, mut wallet: Wallet, synced: SyncedState, order: OrderRef) -> Option<Box<Reported>> {
+    let warn = |error: &WalletError| {
+        context
+            .notices
+            .warning(format_args!("the next equal `wallet send` may repeat this payment instead of paying: {error}"));
+    };
+    let synced = LockedState::without_sync(synced, &mut wallet).inspect_err(warn).ok()?;
+    let order = synced.check_reference(order).ok()?;
+
+    // One of those commands may have reported the payment as lost.
+    let is_lost = synced.book().order(order).is_ok_and(|order| {
+        !order.payments().any(|attempt| attempt.is_expected() || synced.view().is_confirmed(&attempt.txid))
+    });
+    (!is_lost).then(|| Box::new(Reported { wallet, synced, orders: vec![order], notices: context.notices.clone() }))
+}
+
+fn extend(report: &mut Value, more: Value) {
+    if let (Value::Object(report), Value::Object(more)) = (report, more) {
+        report.extend(more);
+    }
+}

@@ -1,0 +1,252 @@
+//! Sends a transaction that was signed some time ago. Another payment may spend the same coins by now (a double spend).
+//! Nodes keep only one of the two: the one that pays the higher fee.
+
+use std::collections::BTreeSet;
+
+use clap::Args;
+use tally_primitives::address::Address;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::params::Params;
+use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_rpc::address::AddressUtxo;
+use tally_wallet_core::orders::{Answer, Command, Fate};
+use tally_wallet_library::payments::removal::Removal;
+use tally_wallet_library::payments::{
+    OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids, watch_payment,
+};
+use tally_wallet_library::sources::{Nodes, NodesError, Scope, coins_at};
+
+use super::removed::warn_of_drops;
+use super::warnings::NewTransaction;
+use crate::{Context, Result};
+
+/// A usual payment has one output for its recipient, and one for its change.
+const MAX_ASKED_OUTPUTS: usize = 2;
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Replacement {
+    /// Replace an unconfirmed transaction that spends the same coins: its recipient gets nothing
+    #[arg(long)]
+    pub replace: bool,
+}
+
+/// Sends a transaction, unless it would replace another payment and nobody has allowed that. If it spends coins of the
+/// wallet, it gets an order like every payment.
+pub(super) fn send_from(
+    context: &Context,
+    mut online: OnlineWallet,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<()> {
+    let txid = transaction.txid();
+    if is_payer(&mut online.wallet, transaction)? {
+        return send_own(context, &mut online, transaction, replacement);
+    }
+
+    let sent = send_foreign(context, &online.wallet.params, &mut online.nodes, transaction, replacement);
+    if matches!(sent, Ok(()) | Err(WalletError::Nodes(NodesError::Unanswered { .. }))) {
+        watch_if_incoming(&mut online.wallet, transaction)?;
+    }
+
+    // Peers also refuse a confirmed transaction. If it pays this wallet, a sync finds it.
+    if matches!(&sent, Err(WalletError::Nodes(error)) if !error.is_unreachable())
+        && online
+            .sync(context.sync_options(Scope::Coins))
+            .is_ok_and(|synced| synced.is_confirmed(&online.wallet, &txid))
+    {
+        note_confirmed(context, txid);
+        return Ok(());
+    }
+    Ok(sent?)
+}
+
+/// A double spend may remove a payment to this wallet before any sync has seen it.
+fn watch_if_incoming(wallet: &mut Wallet, transaction: &Transaction) -> Result<()> {
+    for output in &transaction.outputs {
+        if wallet.path_of(&output.lock)?.is_some() {
+            watch_payment(wallet, transaction.clone());
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn send_own(
+    context: &Context,
+    online: &mut OnlineWallet,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<()> {
+    let synced = &mut online.lock_and_sync(context.sync_options(Scope::Coins))?;
+    let txid = transaction.txid();
+    if synced.is_confirmed(&online.wallet, &txid) || is_in_block(&mut online.nodes, transaction)? {
+        note_confirmed(context, txid);
+        return Ok(());
+    }
+    if synced.view().has(&txid) {
+        context.notices.note(format_args!("the node already has {txid}, so this command makes no second payment"));
+    }
+
+    let replaced = find_replaced(&online.wallet.params, &mut online.nodes, Some(synced), transaction)?;
+    allow(&replaced, replacement)?;
+
+    let mut displaces = Vec::new();
+    for txid in &replaced {
+        let old = synced.book().graph().get(txid).cloned().map_or_else(|| online.nodes.raw_transaction(txid), Ok)?;
+        displaces.push(synced.import(&old, online.wallet.terms_of(&old), Answer::Accepted)?);
+    }
+
+    let coins = spent_coins(transaction);
+    let removal = Removal::find(online, synced, &replaced, &coins)?;
+
+    let terms = online.wallet.terms_of(transaction);
+    let command = Command::Broadcast { terms: terms.clone(), displaces };
+    let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
+    warn_of_drops(context, synced, &removal, &replaced, &[]);
+
+    // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
+    let new = NewTransaction { order: Some(outgoing.order), terms: &terms, coins: &Vec::from_iter(coins) };
+    for warning in new.cancelled_orders(synced) {
+        context.notices.warning(warning);
+    }
+
+    synced.send_out(online, outgoing).map_err(|error| explain_refusal(error, synced, txid, replacement))?;
+    note_replaced(context, transaction, &replaced);
+    Ok(())
+}
+
+/// The order of the original may be in another signer's wallet. Then only `--replace` shows that the transaction was
+/// meant to replace its confirmed rival.
+fn explain_refusal(error: WalletError, synced: &SyncedState, txid: Txid, replacement: Replacement) -> WalletError {
+    if replacement.replace
+        && matches!(error, WalletError::Nodes(NodesError::Refused { .. }))
+        && let Fate::Blocked { by: Some(original) } = synced.review().fate(txid)
+        && synced.view().is_confirmed(&original)
+    {
+        return WalletError::TooLate(WaitingError::Confirmed { txid: original });
+    }
+    error
+}
+
+/// Sends a transaction that belongs to no order.
+/// It spends other people's coins, or it came as hex and the wallet would have to ask for its passphrase. In the second
+/// case, `broadcast` warns that it cannot store an order.
+pub(super) fn send_foreign(
+    context: &Context,
+    params: &Params,
+    nodes: &mut Nodes,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<(), WalletError> {
+    if is_in_block(nodes, transaction)? {
+        note_confirmed(context, transaction.txid());
+        return Ok(());
+    }
+
+    let replaced = find_replaced(params, nodes, None, transaction)?;
+    allow(&replaced, replacement)?;
+
+    nodes.submit(transaction)?;
+    note_replaced(context, transaction, &replaced);
+    Ok(())
+}
+
+/// The wallet's ledger lacks the transactions of policies and of other people. A pruned node lacks old ones, but may
+/// still have one of their coins.
+fn is_in_block(nodes: &mut Nodes, transaction: &Transaction) -> Result<bool, NodesError> {
+    let txid = transaction.txid();
+    match nodes.describe(&txid) {
+        Ok(info) => Ok(info.place.is_some_and(|place| place.in_active_chain)),
+        Err(error) if error.is_unreachable() => Err(error),
+        Err(_) => {
+            let mut indexes = (0..).take(transaction.outputs.len().min(MAX_ASKED_OUTPUTS));
+            Ok(indexes.any(|index| nodes.is_unspent(OutPoint { txid, index }) == Some(true)))
+        }
+    }
+}
+
+/// Two equal payments that were prepared with the same coins are one transaction.
+fn note_confirmed(context: &Context, txid: Txid) {
+    context.notices.note(format_args!("{txid} is already confirmed, so this command has made no new payment"));
+}
+
+fn note_replaced(context: &Context, transaction: &Transaction, replaced: &[Txid]) {
+    if !replaced.is_empty() {
+        context.notices.note(format_args!("{} replaces {}", transaction.txid(), list_txids(replaced)));
+    }
+}
+
+/// Whether a transaction spends coins of this wallet, or of a policy that it takes part in.
+fn is_payer(wallet: &mut Wallet, transaction: &Transaction) -> Result<bool, WalletError> {
+    for lock in spent_locks(transaction) {
+        if wallet.file.state().policies.contains_key(&lock) || wallet.path_of(&lock)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn spent_coins(transaction: &Transaction) -> BTreeSet<OutPoint> {
+    transaction.inputs.iter().map(|input| input.outpoint).collect()
+}
+
+fn spent_locks(transaction: &Transaction) -> BTreeSet<LockHash> {
+    transaction.inputs.iter().map(|input| input.witness.policy.hash()).collect()
+}
+
+fn allow(replaced: &[Txid], replacement: Replacement) -> Result<(), WaitingError> {
+    match replaced.is_empty() || replacement.replace {
+        true => Ok(()),
+        false => Err(WaitingError::Replaces { payments: replaced.to_vec() }),
+    }
+}
+
+/// Finds the unconfirmed payments that spend the same coins: those that a node knows, those that the wallet will
+/// send again, and those that are on hold because of this transaction.
+fn find_replaced(
+    params: &Params,
+    nodes: &mut Nodes,
+    payer: Option<&SyncedState>,
+    transaction: &Transaction,
+) -> Result<Vec<Txid>, WalletError> {
+    let spent = spent_coins(transaction);
+    let mut found = BTreeSet::new();
+    if let Some(synced) = payer {
+        let snapshot = &synced.snapshot;
+        let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
+        found.extend(coins.filter_map(|coin| coin.spent_by));
+        found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
+        found.extend(payments_on_hold(synced, transaction.txid(), &spent));
+    }
+
+    let is_spent = |coin: &AddressUtxo| spent.contains(&OutPoint { txid: coin.txid, index: coin.index });
+    found.extend(coins_of(params, nodes, transaction)?.into_iter().filter(is_spent).filter_map(|coin| coin.spent_by));
+    // The transaction itself may be in the mempool already.
+    found.remove(&transaction.txid());
+    Ok(found.into_iter().collect())
+}
+
+/// Not those that `rival` only repeats with other coins.
+fn payments_on_hold(synced: &SyncedState, rival: Txid, spent: &BTreeSet<OutPoint>) -> Vec<Txid> {
+    let book = synced.book();
+    let review = synced.review();
+
+    let wanted = book.orders().iter().filter(|order| !order.is_cancelled());
+    let newest = wanted.filter_map(|order| order.payments().last()).map(|attempt| attempt.txid);
+    let held = newest.filter(|txid| book.held_by(txid) == Some(rival) && review.fate(*txid) == Fate::Held);
+    held.filter(|txid| book.graph().inputs(txid).any(|coin| spent.contains(&coin))).collect()
+}
+
+/// The coins at the addresses that a transaction spends from. Light mode finds none: it looks at the wallet's own addresses only.
+fn coins_of(params: &Params, nodes: &mut Nodes, transaction: &Transaction) -> Result<Vec<AddressUtxo>, WalletError> {
+    let address = |lock| Address::new(params.address_prefix.clone(), lock);
+    let addresses: Vec<Address> = spent_locks(transaction).into_iter().map(address).collect();
+    if addresses.is_empty() {
+        return Ok(Vec::new());
+    }
+    match coins_at(nodes, &addresses) {
+        Ok(answer) => Ok(answer.utxos),
+        Err(error) if error.needs_node() => Ok(Vec::new()),
+        Err(error) => Err(error.into()),
+    }
+}

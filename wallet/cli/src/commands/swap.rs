@@ -1,0 +1,759 @@
+//! `wallet swap`: an atomic swap, one step at a time. The offer and its acceptance come first, then `wallet swap next`, which looks at both networks and takes
+//! the next step, and at last the texts of all steps.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+use serde_json::json;
+use tally_present::human::counted;
+use tally_primitives::hash::Txid;
+use tally_primitives::keys::PublicKey;
+use tally_primitives::params::Params;
+use tally_primitives::spending::{Preimage, SpendingPolicy};
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::{Amount, Height};
+use tally_process::shell;
+use tally_process::tally::examples_in;
+use tally_wallet_library::contracts::swap::{
+    ACCEPTANCE, Acceptance, Chain, OFFER, Offer, Proposal, Role, SwapState, SwapStep, SwapWait, blocks_needed,
+    check_time, claim_deadline, claim_step, next_step, revealed,
+};
+use tally_wallet_library::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks, usual_lock};
+use tally_wallet_library::files::armour;
+use tally_wallet_library::files::replace::FileLock;
+use tally_wallet_library::files::state_file::{StateFile, check_free, relative};
+use tally_wallet_library::payments::{OnlineWallet, WalletError, swap_name};
+
+use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
+use super::partial::read_text;
+use super::policy::random_preimage;
+use super::{Printed, sent_in};
+use crate::advice::{AdvisedCommand, ShownTxid};
+use crate::person::file_or_person;
+use crate::{Context, Result, command_for, prompt};
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = "\
+Alice has coins of one network, and Bob has coins of another. Each locks them in an HTLC.
+
+Alice offers:
+  wallet --wallet a1 swap offer swap.alice --other-wallet a2 --give 10 --get 25 > offer
+Bob accepts:
+  wallet --wallet b2 swap accept swap.bob --other-wallet b1 offer > acceptance
+Alice reads his answer:
+  wallet swap begin swap.alice acceptance
+Both repeat this until it says that the swap is over:
+  wallet swap next swap.…
+
+You cannot lose coins if you run `next` often enough: at least once in the time that each step names.")]
+pub enum SwapCommand {
+    /// Offer a swap, and print the message for the partner
+    Offer(OfferSwap),
+    /// Accept a partner's offer, and print the message for them
+    Accept(AcceptSwap),
+    /// Read the partner's acceptance
+    Begin(BeginSwap),
+    /// Check both networks and take the next step: pay, claim, or refund
+    Next(NextSwap),
+}
+
+#[derive(Debug, Args)]
+pub struct OfferSwap {
+    /// New file that will remember the swap, including its secret
+    #[arg(value_name = "STATE")]
+    pub state: PathBuf,
+    /// Your wallet on the other network, with its nodes in the settings beside it
+    #[arg(long, value_name = "FILE")]
+    pub other_wallet: PathBuf,
+    /// Amount to pay from this wallet
+    #[arg(long, value_name = "AMOUNT")]
+    pub give: Amount,
+    /// Amount to get in the other wallet
+    #[arg(long, value_name = "AMOUNT")]
+    pub get: Amount,
+    /// Time lock of the partner's HTLC, in blocks of the other network [default: about 12 hours]
+    #[arg(long, value_name = "BLOCKS")]
+    pub lock: Option<u32>,
+    /// Confirmations that the partner's HTLC needs, or a cancellation of yours
+    #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
+    pub confirmations: u32,
+    /// Do not ask about a long time lock or a small amount
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct AcceptSwap {
+    /// New file that will remember the swap
+    #[arg(value_name = "STATE")]
+    pub state: PathBuf,
+    /// The partner's offer; `-` is standard input
+    #[arg(value_name = "OFFER")]
+    pub offer: PathBuf,
+    /// Your wallet on the network where the partner pays, with its nodes in the settings beside it
+    #[arg(long, value_name = "FILE")]
+    pub other_wallet: PathBuf,
+    /// Confirmations that the partner's HTLC needs, or a cancellation of yours
+    #[arg(long, value_name = "BLOCKS", default_value_t = 6)]
+    pub confirmations: u32,
+    /// Do not ask before accepting
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct BeginSwap {
+    /// File that remembers the swap
+    #[arg(value_name = "STATE")]
+    pub state: PathBuf,
+    /// The partner's acceptance; `-` is standard input
+    #[arg(value_name = "ACCEPTANCE")]
+    pub acceptance: PathBuf,
+}
+
+#[derive(Debug, Args)]
+pub struct NextSwap {
+    /// File that remembers the swap
+    #[arg(value_name = "STATE")]
+    pub state: PathBuf,
+    /// The second of your two wallets, if it has moved; --wallet names the first
+    #[arg(long, value_name = "FILE")]
+    pub other_wallet: Option<PathBuf>,
+    /// Do not ask before paying
+    #[arg(long, short)]
+    pub yes: bool,
+    /// Check again every SECONDS until the swap is over, even if disks or nodes fail [default: check once]
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600), requires = "yes")]
+    pub every: Option<u64>,
+}
+
+/// The default time lock of the second payment: each side has half a day.
+const LOCK_SECONDS: u32 = 12 * 60 * 60;
+/// The same for networks where blocks are made on demand.
+const LOCK_BLOCKS: u32 = 50;
+
+/// Takes the place of a key until the owner has agreed. Unused keys make it harder to restore the wallet from its words.
+const NO_KEY: PublicKey = PublicKey::from_bytes([0; 32]);
+
+pub(crate) fn run(context: &Context, command: &SwapCommand) -> Result<Printed> {
+    let for_partner = |message: String| Printed::new(context, &json!({ "message": message }), message.trim_end());
+    let progress = match command {
+        SwapCommand::Offer(options) => return offer(context, options).map(for_partner),
+        SwapCommand::Accept(options) => return accept(context, options).map(for_partner),
+        SwapCommand::Begin(options) => begin(options)?,
+        SwapCommand::Next(options) => next(context, options)?,
+    };
+    let done = sent_in(progress.txid.filter(|_| ["paid", "claimed", "refunding"].contains(&progress.step)));
+    Ok(Printed { done, ..Printed::new(context, &progress, examples_in(&progress.message)) })
+}
+
+pub fn chain(params: &Params, view: ContractView) -> Chain {
+    let Params { spacing_seconds, half_life_seconds, .. } = *params;
+    Chain { view, spacing_seconds, half_life_seconds, margin: margin_blocks(params) }
+}
+
+/// A chain before there is a contract: only its height matters.
+fn bare_chain(online: &mut OnlineWallet) -> Result<Chain> {
+    let tip = online.height()?;
+    Ok(chain(&online.wallet.params, ContractView { tip, ..ContractView::default() }))
+}
+
+fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {
+    let wallets = [context.online()?, context.for_wallet(other)?.online()?];
+    if wallets[0].wallet.params.genesis_hash() == wallets[1].wallet.params.genesis_hash() {
+        return Err(ContractError::OneNetwork.into());
+    }
+    wallets.iter().try_for_each(OnlineWallet::check_can_sign)?;
+    Ok(wallets)
+}
+
+fn offer(context: &Context, options: &OfferSwap) -> Result<String> {
+    check_free(&options.state)?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet, &context.notices)?)?;
+    let [give, get] = &mut wallets;
+    let (first, second) = (bare_chain(give)?, bare_chain(get)?);
+    let second_lock = options.lock.unwrap_or(usual_lock(&get.wallet.params, LOCK_SECONDS, LOCK_BLOCKS));
+    // Twice the time, because some of it passes before the second payment is made.
+    let first_lock = blocks_needed(second_lock.saturating_mul(2), &first, &second);
+    let secret = random_preimage()?;
+    let proposal = |online: &OnlineWallet, amount, chain: &Chain, lock| Proposal {
+        genesis: online.wallet.params.genesis_hash(),
+        amount,
+        refund_height: chain.view.tip.next().saturating_add(lock),
+        key: NO_KEY,
+    };
+    let mut offer = Offer {
+        hash: secret.hash(),
+        first: proposal(give, options.give, &first, first_lock),
+        second: proposal(get, options.get, &second, second_lock),
+    };
+    offer.check_amounts()?;
+    check_time(&offer, &first, &second)?;
+    let risks = risks(&offer, Role::Initiator, &mut wallets)?;
+    prompt::accept_risks(&context.notices, &risks, options.yes, "nothing was offered")?;
+    let [give, get] = &mut wallets;
+    (offer.first.key, offer.second.key) = (give.wallet.new_policy_key()?, get.wallet.new_policy_key()?);
+    let state = new_state(Role::Initiator, &wallets, (&options.state, options.confirmations), offer, Some(secret));
+    let file = StateFile::create(&options.state, state)?;
+    context.notices.say(terms(&file.state, wallets.each_ref()));
+    context.notices.say(format_args!(
+        "{} holds the secret of this swap: keep the file until the swap is over.",
+        file.path.display()
+    ));
+    context.notices.say("Send the partner the following message, and pass the answer to `wallet swap begin`.\n");
+    Ok(armour::write(OFFER, &file.state.offer))
+}
+
+fn new_state(
+    role: Role,
+    [give, get]: &[OnlineWallet; 2],
+    (file, confirmations): (&Path, u32),
+    offer: Offer,
+    secret: Option<Preimage>,
+) -> SwapState {
+    SwapState {
+        role,
+        give_wallet: relative(&give.wallet.file.path, file),
+        get_wallet: relative(&get.wallet.file.path, file),
+        confirmations,
+        secret,
+        offer,
+        acceptance: None,
+        funding: None,
+        claim: None,
+        refund: None,
+    }
+}
+
+fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
+    check_free(&options.state)?;
+    let offer: Offer = armour::read(OFFER, &read_text(&options.offer)?).map_err(ContractError::from)?;
+    offer.check_amounts()?;
+    let mut wallets = both_wallets(context, &file_or_person(&options.other_wallet, &context.notices)?)?;
+    let [give, get] = &mut wallets;
+    let mismatch = |what| Err(ContractError::Mismatch { what }.into());
+    if offer.first.genesis != get.wallet.params.genesis_hash() {
+        return mismatch("first network");
+    }
+    if offer.second.genesis != give.wallet.params.genesis_hash() {
+        return mismatch("second network");
+    }
+    let own_chain = bare_chain(give)?;
+    check_time(&offer, &bare_chain(get)?, &own_chain)?;
+    // The partner has chosen this lock, so `--yes` is no consent to it.
+    if let Some(risk) = give.long_lock(offer.second.amount, offer.second.refund_height, own_chain.view.tip) {
+        return Err(ContractError::LockTooLong { risk }.into());
+    }
+
+    let place = (options.state.as_path(), options.confirmations);
+    let mut state = new_state(Role::Responder, &wallets, place, offer.clone(), None);
+    context.notices.say(terms(&state, wallets.each_ref()));
+    risks(&offer, Role::Responder, &mut wallets)?.iter().for_each(|text| context.notices.warning(text));
+    prompt::agree("Accept it?", options.yes, "nothing was accepted")?;
+    let [give, get] = &mut wallets;
+    let acceptance =
+        Acceptance { offer, first_key: get.wallet.new_policy_key()?, second_key: give.wallet.new_policy_key()? };
+    state.acceptance = Some(acceptance.clone());
+    let file = StateFile::create(&options.state, state)?;
+    context.notices.say(format_args!(
+        "Send the partner the following message. Then continue with `wallet swap next {}`.\n",
+        shell::word(&file.path)
+    ));
+    Ok(armour::write(ACCEPTANCE, &acceptance))
+}
+
+fn begin(options: &BeginSwap) -> Result<SwapProgress> {
+    let mut file: StateFile<SwapState> = StateFile::open(&options.state)?;
+    if file.state.role != Role::Initiator {
+        return Err(ContractError::WrongSide { who: "side that made the offer" }.into());
+    }
+    let acceptance: Acceptance =
+        armour::read(ACCEPTANCE, &read_text(&options.acceptance)?).map_err(ContractError::from)?;
+    if acceptance.offer != file.state.offer {
+        return Err(ContractError::Mismatch { what: "offer" }.into());
+    }
+    // Earlier versions did not refuse their own offers.
+    acceptance.offer.check_amounts()?;
+    if file.state.acceptance.as_ref().is_some_and(|known| *known != acceptance) {
+        return Err(ContractError::Mismatch { what: "first answer" }.into());
+    }
+    file.state.acceptance = Some(acceptance);
+    file.save()?;
+    let message = format!("Agreed. Continue with `wallet swap next {}`, which pays.", shell::word(&file.path));
+    Ok(SwapProgress::new("agreed", None, message))
+}
+
+pub(super) fn terms(state: &SwapState, [give, get]: [&OnlineWallet; 2]) -> String {
+    let [own, partners] = state.sides();
+    let until = partners.refund_height;
+    let (order, until, when) = match state.role {
+        // After that the wallet no longer shows the secret: its claim might be confirmed after the partner's refund.
+        Role::Initiator => {
+            let until = until.get().saturating_sub(margin_blocks(&get.wallet.params));
+            ("You pay first.", Height::new(until), "after that the partner could take both")
+        }
+        Role::Responder => ("The partner pays first.", until, "the partner cannot take them earlier"),
+    };
+    format!(
+        "You give  {:>17} TALLY of {}; if the swap fails, you can take them back from block {}\n\
+         You get   {:>17} TALLY of {}, to be taken before block {} ({when})\n{order}",
+        own.amount, give.wallet.params.name, own.refund_height, partners.amount, get.wallet.params.name, until,
+    )
+}
+
+/// How this side could lose money even if everybody keeps to the terms.
+fn risks(offer: &Offer, role: Role, [give, get]: &mut [OnlineWallet; 2]) -> Result<Vec<String>> {
+    let contracts = Acceptance { offer: offer.clone(), first_key: NO_KEY, second_key: NO_KEY };
+    let (first, second) = ((&offer.first, contracts.first_policy()), (&offer.second, contracts.second_policy()));
+    let ((own, own_policy), (partners, partners_policy)) = match role {
+        Role::Initiator => (first, second),
+        Role::Responder => (second, first),
+    };
+    let tip = give.height()?;
+    let mut risks = Vec::new();
+    risks.extend(give.long_lock(own.amount, own.refund_height, tip));
+    risks.extend(give.small_amount(own.amount, &own_policy)?);
+    risks.extend(get.small_amount(partners.amount, &partners_policy)?);
+    Ok(risks)
+}
+
+/// What `next` did, or what it waits for.
+#[derive(Serialize)]
+pub(super) struct SwapProgress {
+    pub step: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub txid: Option<Txid>,
+    pub message: String,
+}
+
+impl SwapProgress {
+    pub fn new(step: &'static str, transaction: Option<&Transaction>, message: String) -> SwapProgress {
+        SwapProgress { step, txid: transaction.map(Transaction::txid), message }
+    }
+
+    /// What is due has changed since the step was decided.
+    pub fn look_again() -> SwapProgress {
+        SwapProgress::new("waiting_for_confirmation", None, "Something has changed: look again.".to_owned())
+    }
+
+    /// The owner cancels this side's payment.
+    pub fn cancelling(by: Txid, confirmations: u32) -> SwapProgress {
+        let message = format!(
+            "Your payment is being cancelled: {by} returns its coins.\nThe swap is over when that transaction has {}. \
+             Look again when there is a new block.",
+            counted(confirmations.max(1) as usize, "confirmation")
+        );
+        SwapProgress { step: "waiting_for_confirmation", txid: Some(by), message }
+    }
+
+    /// The owner has made the unconfirmed transaction by other means, so this program leaves it alone.
+    pub fn still_waiting(online: &OnlineWallet, view: &ContractView) -> SwapProgress {
+        match view.spent_by.iter().find(|(_, depth)| *depth == 0) {
+            Some((last, _)) => SwapProgress::waiting(online, last, Ok(None), ""),
+            None => SwapProgress::look_again(),
+        }
+    }
+
+    /// The `last` transaction is unconfirmed, unless a `better` one has replaced it by now.
+    pub fn waiting(
+        online: &OnlineWallet,
+        last: &Transaction,
+        better: Result<Option<Transaction>, WalletError>,
+        step: &'static str,
+    ) -> SwapProgress {
+        let problem = match better {
+            Ok(Some(better)) => {
+                let message =
+                    format!("The last transaction is still unconfirmed: {} pays more and replaces it.", better.txid());
+                return SwapProgress::new(step, Some(&better), message);
+            }
+            Ok(None) => String::new(),
+            Err(error) => format!("Its fee should be higher by now, but: {error}\n"),
+        };
+        let message = format!(
+            "Wait for a block with the last transaction.\n{problem}`wallet swap next` raises its fee when necessary. To speed it up \
+             now:\n  {}",
+            AdvisedCommand::SpeedUp(ShownTxid::Whole(last.txid())).line(&command_for(&online.wallet.file.path))
+        );
+        SwapProgress::new("waiting_for_confirmation", Some(last), message)
+    }
+
+    pub fn is_over(&self) -> bool {
+        ["done", "refunded", "lost", "expired", "cancelled"].contains(&self.step)
+    }
+}
+
+impl Swap<'_> {
+    /// The first block in which the partner could take both payments.
+    pub fn deadline_at(&self, get: &Params) -> u32 {
+        self.file.state.sides()[1].refund_height.get().saturating_sub(margin_blocks(get))
+    }
+
+    /// How commands for the wallet that pays begin.
+    fn command(&mut self) -> Result<String, ContractError> {
+        Ok(command_for(&self.give.online()?.wallet.file.path))
+    }
+
+    /// This side's payment is not on its way.
+    fn missing(&mut self, why: &str) -> Result<String, ContractError> {
+        let Some(funding) = &self.file.state.funding else { return Ok(format!("{why}: look again.")) };
+
+        let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(funding.txid())).line(&self.command()?);
+        Ok(format!("{why}: look again.\nOr cancel it. When that is done, the swap is over:\n  {cancel}"))
+    }
+
+    pub fn wait(&mut self, waiting: SwapWait, give: &Chain, get: &Chain) -> Result<SwapProgress> {
+        let [own, partners] = self.file.state.sides().map(Clone::clone);
+        let (step, what) = match waiting {
+            SwapWait::PartnersPayment => (
+                "waiting_for_payment",
+                format!(
+                    "Wait for the partner's HTLC of {} TALLY with {} confirmations. So far there are {} TALLY.",
+                    partners.amount,
+                    self.file.state.confirmations,
+                    get.view.funds(self.file.state.confirmations)
+                ),
+            ),
+            SwapWait::OwnPayment => (
+                "waiting_for_own_payment",
+                self.missing(
+                    "It is too late to begin, but your payment was sent. The node does not know it now. This wallet does not send it again, \
+                     but others may have it, and then the partner can take it",
+                )?,
+            ),
+            SwapWait::LostPayment => (
+                "waiting_for_own_payment",
+                self.missing(
+                    "Your payment spends a coin that does not exist now. If the coin comes back, and it is not too late, \
+                     this command sends the payment again",
+                )?,
+            ),
+            SwapWait::Cancellation(by) => return Ok(SwapProgress::cancelling(by, self.file.state.confirmations)),
+            SwapWait::PartnersClaim => {
+                let params = self.get.online()?.wallet.params.clone();
+                let what = format!(
+                    "Wait for the partner to take the coins, which shows the secret.\nLook again before block {} of {}: \
+                     later the partner could take both payments.",
+                    self.deadline_at(&params),
+                    params.name
+                );
+                ("waiting_for_claim", what)
+            }
+            SwapWait::Underpaid => (
+                "waiting_for_refund",
+                format!(
+                    "Your payment brought {} TALLY into the swap, but {} were agreed: the partner will not accept that. Make a new offer.",
+                    self.file.state.paid(&give.view.lock),
+                    own.amount
+                ),
+            ),
+            SwapWait::RefundHeight => ("waiting_for_refund", "This swap will not happen.".to_owned()),
+            SwapWait::Confirmation => ("waiting_for_confirmation", "Wait for a block.".to_owned()),
+        };
+        let refund = match give.view.unspent.is_empty() {
+            true => String::new(),
+            false => format!(
+                "\nYou can take your coins back from block {} of {}; it is at block {}.",
+                own.refund_height,
+                self.give.online()?.wallet.params.name,
+                give.view.tip
+            ),
+        };
+        Ok(SwapProgress::new(step, None, format!("{what}{refund}")))
+    }
+
+    /// How the swap ended, and what it has left in this side's contract.
+    pub fn end(&mut self, end: SwapStep, give: &ContractView) -> Result<SwapProgress> {
+        let (step, message) = match end {
+            SwapStep::Done => ("done", "The swap is done: the partner's coins are yours."),
+            SwapStep::Refunded => ("refunded", "The swap did not happen: your coins are back."),
+            SwapStep::Cancelled => (
+                "cancelled",
+                "Your payment was cancelled: another one has spent its coins, or you dropped it. Make a new offer.",
+            ),
+            SwapStep::Lost => ("lost", "The partner has taken both payments: you looked too late."),
+            _ => {
+                ("expired", "It is too late to begin: the time locks end too soon. Nothing was paid; make a new offer.")
+            }
+        };
+        let left = match self.give.online()?.forget(&self.policies[0]) {
+            Ok(Amount::ZERO) => String::new(),
+            Ok(held) => self.left_over(step, held, give)?,
+            Err(error) => format!("\nIts contract stays in `wallet policy list`: {error}"),
+        };
+        Ok(SwapProgress::new(step, None, format!("{message}{left}")))
+    }
+
+    fn left_over(&mut self, step: &str, held: Amount, give: &ContractView) -> Result<String, ContractError> {
+        let (name, paid) = (self.name(), self.file.state.funding.as_ref().map(Transaction::txid));
+        let takes_payment = |by: &Transaction| by.inputs.iter().any(|input| Some(input.outpoint.txid) == paid);
+        if step == "done" && !give.spent_by.iter().any(|(by, depth)| *depth > 0 && takes_payment(by)) {
+            return Ok(format!(
+                "\nNo block shows yet that the partner has taken your {held} TALLY. They stay in `wallet policy list` as {name} until you \
+                 call `wallet swap next` after that."
+            ));
+        }
+        let (block, command) = (self.file.state.sides()[0].refund_height, self.command()?);
+        Ok(format!(
+            "\nIts contract holds {held} TALLY more. From block {block} this command takes them back, if they are worth the fee:\n  \
+             {command} send ADDRESS max --from {name}"
+        ))
+    }
+}
+
+/// Only this many coins of the contract are looked at for this side's payment: anybody can send coins.
+const MAX_LOOKED_AT: usize = 10;
+
+pub(super) struct Swap<'a> {
+    context: &'a Context,
+    pub file: StateFile<SwapState>,
+    /// The wallet that pays.
+    pub give: OpenWallet,
+    /// The wallet that receives.
+    pub get: OpenWallet,
+    /// This side's contract and the partner's.
+    pub policies: [SpendingPolicy; 2],
+    /// Whether the owner has agreed to the first payment.
+    has_agreed: bool,
+}
+
+pub(super) fn next(context: &Context, options: &NextSwap) -> Result<SwapProgress> {
+    match options.every {
+        None => Swap::open(context, options)?.take_step(),
+        Some(seconds) => until_over(&context.notices, Duration::from_secs(seconds), || Swap::open(context, options)),
+    }
+}
+
+impl<'a> Swap<'a> {
+    fn open(context: &'a Context, options: &NextSwap) -> Result<Swap<'a>> {
+        let mut file: StateFile<SwapState> = StateFile::open(&options.state)?;
+        let (owners, policies) = (file.state.owners()?, file.state.policies()?);
+        let SwapState { give_wallet, get_wallet, .. } = &mut file.state;
+        let other = options.other_wallet.as_deref().map(|typed| file_or_person(typed, &context.notices)).transpose()?;
+        let find = |recorded, owner| find_wallet(context, other.as_deref(), &options.state, recorded, owner);
+        let [give, get] = [find(give_wallet, owners[0])?, find(get_wallet, owners[1])?].map(OpenWallet::new);
+        Ok(Swap { context, file, give, get, policies, has_agreed: options.yes })
+    }
+
+    /// Takes the next step on the partner's network, if one is due. The other network's node may be down.
+    fn claim_alone(&mut self) -> Result<Option<SwapProgress>> {
+        let online = self.get.online()?;
+        let view = online.look(&self.policies[1])?;
+        let get = chain(&online.wallet.params, view);
+        match claim_step(&self.file.state, &get) {
+            Some(SwapStep::Claim(secret)) => self.claim(&get, secret).map(Some),
+            Some(_) => self.wait_for_claim(&get).map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// The name of this side's contract in the wallet.
+    pub fn name(&self) -> String {
+        swap_name(&self.file.state.offer.hash)
+    }
+
+    /// Finds this side's payment in the contract, also if `wallet bump` or another copy of the state file has made it.
+    fn adopt_payment(&mut self, give: &ContractView) -> Result<()> {
+        let state = &mut self.file.state;
+        let known = state.funding.as_ref().map(Transaction::txid);
+        let mut coins: Vec<(Amount, Txid)> =
+            give.unspent.iter().map(|coin| (coin.spent.value, coin.outpoint.txid)).collect();
+        if coins.iter().any(|(_, txid)| Some(*txid) == known) {
+            return Ok(());
+        }
+        coins.sort_unstable();
+        for (value, txid) in coins.into_iter().rev().take(MAX_LOOKED_AT) {
+            let other = self.give.online()?.nodes.raw_transaction(&txid)?;
+            let is_first = known.is_none() && value >= state.sides()[0].amount;
+            if is_first {
+                state.funding = Some(other);
+            } else if !state.follow(&other, &give.lock) {
+                continue;
+            }
+            // If it cannot be written now, the next look finds it again.
+            let _ = self.file.save();
+            break;
+        }
+        Ok(())
+    }
+
+    /// Shows the terms before the first payment, and asks.
+    fn ask(&mut self) -> Result<()> {
+        if self.file.state.funding.is_none() {
+            self.context.notices.say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
+            prompt::agree("Pay now?", self.has_agreed, "nothing was paid")?;
+            self.has_agreed = true;
+        }
+        Ok(())
+    }
+
+    fn fund(&mut self) -> Result<SwapProgress> {
+        let own = self.file.state.sides()[0];
+        let (amount, refund_height, name) = (own.amount, own.refund_height, self.name());
+        let give = self.give.online()?;
+        let mut synced = give.lock_and_sync(self.context.sync_options_for_contract())?;
+
+        let transaction = match self.file.state.funding.clone() {
+            Some(transaction) => transaction,
+            None => {
+                give.remember(&name, &self.policies[0])?;
+                if give.look(&self.policies[0])?.is_paid(amount) {
+                    return Ok(SwapProgress::look_again());
+                }
+                let transaction = give.fund(&synced, self.policies[0].hash(), amount)?;
+                // Written down before it is sent: after a crash the same payment is sent again, and not a second one.
+                self.file.state.funding = Some(transaction.clone());
+                self.file.save()?;
+                transaction
+            }
+        };
+        let transaction = give.send_funding(&mut synced, &transaction, command_with("swap next", &self.file.path))?;
+        let message = format!(
+            "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
+             block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",
+            transaction.txid(),
+            shell::word(&self.file.path)
+        );
+        Ok(SwapProgress::new("paid", Some(&transaction), message))
+    }
+
+    fn refund(&mut self, view: &ContractView) -> Result<SwapProgress> {
+        let coins = view.to_take_back(self.file.state.paid(&view.lock));
+        let taking = Taking { coins, rival: None, preimage: None, deadline: None, tip: view.tip };
+        let refund = self.give.online()?.take_out(&mut self.file, |state| &mut state.refund, &taking)?;
+        let Some(refund) = refund else { return Ok(SwapProgress::look_again()) };
+        let message = format!("Your coins are on their way back, in transaction {}.", refund.txid());
+        Ok(SwapProgress::new("refunding", Some(&refund), message))
+    }
+
+    /// This side's last transaction is unconfirmed: raises its fee if necessary.
+    fn wait_for_block(&mut self, give: &Chain, get: &Chain) -> Result<SwapProgress> {
+        if revealed(&self.file.state.offer.hash, &get.view).is_some() {
+            return self.wait_for_claim(get);
+        }
+        let online = self.give.online()?;
+        let own = online.own_waiting(&give.view)?;
+        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &give.view)) };
+        let better = online.take_out(&mut self.file, |state| &mut state.refund, &taking);
+        Ok(SwapProgress::waiting(online, &last, better, "refunding"))
+    }
+
+    /// Takes the partner's coins. If the partner is taking them back at the same time, the higher fee wins.
+    fn claim(&mut self, get: &Chain, secret: Preimage) -> Result<SwapProgress> {
+        let (view, amount) = (&get.view, self.file.state.sides()[1].amount);
+        let contested = view.contested_payment(amount).map(|(coin, rival)| (coin, Some(Rival::Theirs(*rival))));
+        let coin = view.payment(amount).map(|coin| (coin, None)).or(contested);
+        let Some((coin, rival)) = coin else { return Ok(SwapProgress::look_again()) };
+        let deadline = Some(claim_deadline(&self.file.state, get));
+        let taking = Taking { coins: vec![coin.clone()], rival, preimage: Some(secret), deadline, tip: view.tip };
+        self.file.state.secret = Some(secret);
+        let claim = self.get.online()?.take_out(&mut self.file, |state| &mut state.claim, &taking)?;
+        let Some(claim) = claim else { return Ok(SwapProgress::look_again()) };
+        let race = match rival {
+            None => "",
+            Some(_) => {
+                "The partner is taking them back at the same time. Your transaction pays more, but only a block decides.\n"
+            }
+        };
+        let message = format!(
+            "The partner's coins are on their way to you, in transaction {}.\n{race}Next: `wallet swap next {}` when there is a new \
+             block, to be sure.",
+            claim.txid(),
+            shell::word(&self.file.path)
+        );
+        Ok(SwapProgress::new("claimed", Some(&claim), message))
+    }
+
+    /// The claim is unconfirmed while the partner's time lock runs: raises its fee if necessary.
+    fn wait_for_claim(&mut self, get: &Chain) -> Result<SwapProgress> {
+        let online = self.get.online()?;
+        let own = online.own_waiting(&get.view)?;
+        let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &get.view)) };
+        let preimage = revealed(&self.file.state.offer.hash, &get.view);
+        let taking = Taking { preimage, deadline: Some(claim_deadline(&self.file.state, get)), ..taking };
+        let better = online.take_out(&mut self.file, |state| &mut state.claim, &taking);
+        Ok(SwapProgress::waiting(online, &last, better, "claimed"))
+    }
+}
+
+impl Contract for Swap<'_> {
+    type View = [Chain; 2];
+    type Step = SwapStep;
+    type Shown = SwapProgress;
+
+    fn look(&mut self) -> Result<([Chain; 2], SwapStep)> {
+        self.file.refresh();
+        let mut give = self.give.online()?.look(&self.policies[0])?;
+        let get = self.get.online()?.look(&self.policies[1])?;
+        self.adopt_payment(&give)?;
+        let amount = self.file.state.sides()[0].amount;
+        if give.payment(self.file.state.paid(&give.lock)).is_none() && give.spent_by.is_empty() {
+            let options = self.context.sync_options_for_contract();
+            let SwapState { funding, confirmations, .. } = &mut self.file.state;
+            self.give.online()?.find_setback(&mut give, funding, amount, *confirmations, options)?;
+        }
+        if !give.unspent.is_empty() {
+            let name = self.name();
+            self.give.online()?.keep_listed(&name, &self.policies[0]);
+        }
+        let give = chain(&self.give.online()?.wallet.params, give);
+        let get = chain(&self.get.online()?.wallet.params, get);
+        let step = next_step(&self.file.state, &give, &get);
+        Ok(([give, get], step))
+    }
+
+    fn risk(&mut self, step: &SwapStep) -> Result<Risk> {
+        Ok(match step {
+            SwapStep::Fund => {
+                self.ask()?;
+                Risk::Twice
+            }
+            _ => Risk::None,
+        })
+    }
+
+    /// The wallet that pays stands for the swap: copies of the state file share it.
+    fn lock(&mut self) -> Result<FileLock> {
+        Ok(self.give.online()?.wallet.lock()?)
+    }
+
+    fn act(&mut self, step: SwapStep, [give, get]: &[Chain; 2], lock: Option<FileLock>) -> Result<SwapProgress> {
+        match (step, lock) {
+            (SwapStep::Fund, Some(_lock)) if self.has_agreed || self.file.state.funding.is_some() => self.fund(),
+            // The first look saw something else.
+            (SwapStep::Fund, _) => Ok(SwapProgress::look_again()),
+            (SwapStep::Claim(secret), _) => self.claim(get, secret),
+            (SwapStep::Refund, _) => self.refund(&give.view),
+            (SwapStep::Wait(SwapWait::Confirmation), _) => self.wait_for_block(give, get),
+            (SwapStep::Wait(waiting), _) => self.wait(waiting, give, get),
+            (end, _) => self.end(end, &give.view),
+        }
+    }
+
+    /// Claims the partner's coins even if the node or the wallet of this side's network fails: the partner's time lock does not wait for them.
+    fn take_step(&mut self) -> Result<SwapProgress> {
+        let opened = self.get.open(self.context).and_then(|()| self.give.open(self.context));
+        opened.and_then(|()| advance(&self.context.notices, self)).or_else(|error| match self.claim_alone() {
+            Ok(Some(progress)) => {
+                self.context.notices.warning(error);
+                Ok(progress)
+            }
+            _ => Err(error),
+        })
+    }
+
+    fn waits_for(progress: &mut SwapProgress) -> Option<String> {
+        (!progress.is_over()).then(|| progress.message.clone())
+    }
+
+    fn deadline(&self) -> Option<String> {
+        // Without a payment there is nothing to lose.
+        let get = self.get.online.as_ref().filter(|_| self.file.state.funding.is_some())?;
+        let (block, network) = (self.deadline_at(&get.wallet.params), &get.wallet.params.name);
+        Some(format!(
+            "if the swap does not go on before block {block} of {network}, the partner can take both payments"
+        ))
+    }
+}

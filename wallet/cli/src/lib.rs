@@ -1,0 +1,443 @@
+//! The program `wallet`: it parses the command line, runs the command, and prints the result. `tally` runs it too. The
+//! library may not import anything from here.
+//!
+//! This file has `main`, and every failure of the program with its exit code. Each module imports only from those
+//! before it in this table.
+//!
+//! | modules | what |
+//! |---|---|
+//! | `notices` | writes warnings and progress to standard error |
+//! | `table`, `flow`, [`formats`] | tables; the drawing of a transaction; text files and QR codes |
+//! | `saved_output` | finds a phrase, a transaction or a policy in what a command has printed |
+//! | [`prompt`] | asks questions |
+//! | `advice` | every advised command that names an order or a txid |
+//! | `event_printer` | the words for the library's events, such as a payment that has left the mempool |
+//! | [`options`], `context` | the options that commands share, as typed; the settings that follow from them |
+//! | `person` | the wallets of a local testnet's people |
+//! | `recipients`, `spreadsheet`, [`ids`] | read recipients, CSV files and short ids |
+//! | [`wait`], `outbid` | `--wait`; why a payment waits, and how to pay more |
+//! | `hints` | what to do after an error |
+//! | [`commands`], [`show`] | one file for each command; `tally show` |
+//! | [`args`] | the list of all commands, and the function that runs each |
+//! | `local` | whose wallet a command means beside a local testnet |
+
+#![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
+
+mod advice;
+pub mod args;
+pub mod commands;
+mod context;
+mod event_printer;
+mod flow;
+pub mod formats;
+mod hints;
+pub mod ids;
+mod local;
+mod notices;
+pub mod options;
+mod outbid;
+mod person;
+pub mod prompt;
+mod recipients;
+mod saved_output;
+pub mod show;
+mod spreadsheet;
+mod table;
+pub mod wait;
+
+use std::ffi::OsString;
+use std::io;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use advice::for_wallet;
+use args::{Arguments, Command};
+use clap::error::ErrorKind;
+use clap::{Arg, Args, CommandFactory};
+use commands::{Printed, SweepError};
+use formats::UnreadableFile;
+use options::{Global, parse_send_amount};
+use prompt::PromptError;
+use tally_local::testnet::{LocalTestnet, NodeError};
+use tally_present::names::Name;
+use tally_present::payment_request::UriError;
+use tally_primitives::address::{Address, AddressError};
+use tally_primitives::encode::DecodeError;
+use tally_primitives::hash::Txid;
+use tally_primitives::parsing::printable::one_line;
+use tally_process::secret_output::SecretOutput;
+use tally_process::system::forbid_core_dumps;
+use tally_process::{arguments, lines, shell};
+use tally_wallet_core::keys::messages::MessageError;
+use tally_wallet_core::keys::{AccountKeyError, KeysError, WordsError};
+use tally_wallet_core::ledger::CoinError;
+use tally_wallet_core::orders::{OrderError, OrderId, OrderRef, Status};
+use tally_wallet_core::plan::PaymentError;
+use tally_wallet_core::policies::PolicyUseError;
+use tally_wallet_library::contracts::ContractError;
+use tally_wallet_library::files::network::NetworkError;
+use tally_wallet_library::files::state_file::StateFileError;
+use tally_wallet_library::files::wallet_file::FileError;
+use tally_wallet_library::files::{state_file, wallet_file};
+use tally_wallet_library::payments::partial::PartialError;
+use tally_wallet_library::payments::removal::Remedy;
+use tally_wallet_library::payments::{WaitingError, WalletError};
+use tally_wallet_library::sources::NodesError;
+use tally_wallet_library::sources::light::LightError;
+
+pub use context::{ConfigError, Context, ContextError, command_for};
+pub use notices::Notices;
+
+/// The newest versions of the files that this program writes. It reads older ones too.
+pub const FORMATS: [(&str, u64); 2] =
+    [("wallet file", wallet_file::VERSION), ("contract file", state_file::VERSION as u64)];
+
+/// Runs a command line, which begins with the program's name.
+pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    tally_process::threads::exit_when_refused();
+    // Before the first secret is read: no core dump may contain one.
+    forbid_core_dumps();
+    let output = SecretOutput::stdout();
+
+    let mut words: Vec<OsString> = arguments.into_iter().collect();
+    let parsed = arguments::try_parse::<Arguments>(words.clone()).or_else(|error| {
+        words = local::name_as_option(error, &words)?;
+        arguments::try_parse::<Arguments>(words.clone())
+    });
+    let arguments = match parsed {
+        Ok(arguments) => arguments,
+        Err(error) => return wrong_usage(&error, &words),
+    };
+    let typed = context::command_with(context::wallet_named(&arguments.global), arguments.global.node.as_deref());
+    let context = match local::context_for(&arguments.command, arguments.global, &Notices::default()) {
+        Ok(context) => context,
+        Err(error) => return fail(&error, &typed, &words),
+    };
+
+    // Advice about an order names the wallet even if the owner did not.
+    let advised = context.command();
+    let fail = |error: &ProgramError| fail(error, if error.is_about_order() { &advised } else { &typed }, &words);
+    match args::run_command(&context, arguments.command) {
+        Ok(mut printed) => {
+            if printed.has_secret {
+                output.close_to_others();
+            }
+
+            let command = with_typed_options(&advised, &words);
+            let written = commands::write_result(&mut io::stdout().lock(), &printed.for_stdout(&command));
+            // A caller that has died does not learn the exit code either.
+            let is_unread = written.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe);
+            if !is_unread || printed.has_early_report {
+                printed.note_printed();
+            }
+            let code = code_after_printing(written, &printed);
+            printed.doubt.as_ref().map_or(code, fail)
+        }
+        Err(error) => fail(&error),
+    }
+}
+
+/// Runs a parsed command line within this process, and returns its result instead of printing it.
+pub fn run(arguments: Arguments, notices: &Notices) -> Result<Printed> {
+    let context = local::context_for(&arguments.command, arguments.global, notices)?;
+    args::run_command(&context, arguments.command)
+}
+
+/// Adds the other options of this command line that say how to open the wallet and how to reach its network.
+fn with_typed_options(command: &str, words: &[OsString]) -> String {
+    let global = Global::augment_args(clap::Command::new("wallet"));
+    let with_values = global.get_arguments().filter(|option| option.get_action().takes_values());
+
+    let mut command = command.to_owned();
+    let mut words = words.to_vec();
+    for name in with_values.filter_map(Arg::get_long).filter(|name| !["wallet", "node"].contains(name)) {
+        while let Some(value) = shell::take_option(&mut words, &format!("--{name}")) {
+            command.push_str(&format!(" --{name} {}", shell::word(value)));
+        }
+    }
+    command
+}
+
+fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
+    let hint = error.hint_for_command(|name| takes_option(words, name)).map(|hint| for_wallet(&hint, command));
+    let hints =
+        Vec::from_iter(local::other_testnets(error, words).into_iter().chain(local::hint(error, words).or(hint)));
+    lines::failure(&error.to_string(), Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()).as_deref());
+    ExitCode::from(error.exit_code() as u8)
+}
+
+/// Whether the command of this command line has the option `--NAME`, or an argument such as `AMOUNT|NAME`.
+fn takes_option(words: &[OsString], name: &str) -> bool {
+    let mut command = &Arguments::command();
+    let Ok(matches) = arguments::matches(command, words) else { return true };
+
+    let mut options: Vec<&Arg> = command.get_arguments().collect();
+    let mut matches = &matches;
+    while let Some((word, inner)) = matches.subcommand()
+        && let Some(subcommand) = command.find_subcommand(word)
+    {
+        options.extend(subcommand.get_arguments());
+        command = subcommand;
+        matches = inner;
+    }
+
+    let mut value_names = options.iter().filter_map(|option| option.get_value_names()).flatten();
+    let is_value = value_names.any(|value_name| value_name.ends_with(&format!("|{name}")));
+    is_value || options.iter().any(|option| option.get_long() == Some(name))
+}
+
+fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {
+    match (written, &printed.done) {
+        (Ok(()), _) => ExitCode::SUCCESS,
+        // With an error, a script would pay again.
+        (Err(error), Some(done)) => {
+            lines::say(&format!("{done}\nwarning: the result cannot be printed: {error}"));
+            ExitCode::SUCCESS
+        }
+        // The reader has seen enough: `wallet history | head -1`.
+        (Err(error), None) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
+        (Err(error), None) => {
+            lines::failure(&format!("cannot print the result: {error}"), None);
+            ExitCode::FAILURE
+        }
+    }
+}
+
+/// Prints help as it is. Of a mistake it prints only the first paragraph, as one line.
+fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
+    match error.kind() {
+        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
+            let _ = error.print();
+            return ExitCode::SUCCESS;
+        }
+        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            let _ = error.print();
+        }
+        ErrorKind::InvalidSubcommand if local::usage_hint(error, words).is_none() => arguments::exit(error),
+        _ => {
+            lines::say(&format!("error: {}", arguments::problem(error)));
+
+            let hint = hint_for_send_syntax(words).or_else(|| local::usage_hint(error, words));
+            match hint.or_else(|| arguments::similar_word(error)) {
+                Some(hint) => lines::say(&format!("hint: {}", one_line(&hint))),
+                None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
+            }
+        }
+    }
+    ExitCode::from(Code::Usage as u8)
+}
+
+/// The hint for `wallet send 5 --to bob` and `wallet send --to bob --amount 5`. `words` is the command line.
+fn hint_for_send_syntax(words: &[OsString]) -> Option<String> {
+    let mut words = words.to_vec();
+    let to = shell::take_option(&mut words, "--to");
+    let amount = shell::take_option(&mut words, "--amount");
+    let send = words.iter().position(|word| word == "send").filter(|_| to.is_some() || amount.is_some())?;
+
+    if let Some(to) = to {
+        words.insert(send + 1, to.into());
+    }
+    words.extend(amount.map(OsString::from));
+
+    // People paste hints, so it must be clear who gets how much.
+    let is_one_payment = |arguments: Arguments| match arguments.command {
+        Command::Send(send) => matches!(&send.recipients[..], [_, amount] if parse_send_amount(amount).is_ok()),
+        _ => false,
+    };
+    let command = match arguments::try_parse(words.clone()).is_ok_and(is_one_payment) {
+        true => Vec::from_iter(words.iter().skip(1).map(shell::word)).join(" "),
+        false => "send RECIPIENT AMOUNT".to_owned(),
+    };
+    Some(format!("the recipient and the amount need no option: `wallet {command}`"))
+}
+
+/// The exit codes of all Tallystick programs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Code {
+    Failure = 1,
+    Usage = 2,
+    NotEnoughFunds = 3,
+    /// A node answered, and refused.
+    Refused = 4,
+    Unreachable = 5,
+    /// The payment was sent, but the wait for it has failed. A script must not send it again.
+    NotConfirmed = 6,
+}
+
+/// Of every command.
+pub type Result<T, E = ProgramError> = core::result::Result<T, E>;
+
+#[derive(Debug, thiserror::Error)]
+pub enum ProgramError {
+    #[error(transparent)]
+    Wallet(WalletError),
+    #[error(transparent)]
+    Context(#[from] ContextError),
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    Prompt(#[from] PromptError),
+    #[error(transparent)]
+    Words(#[from] WordsError),
+    #[error(transparent)]
+    AccountKey(#[from] AccountKeyError),
+    #[error(transparent)]
+    Address(#[from] AddressError),
+    #[error(transparent)]
+    Message(#[from] MessageError),
+    #[error(transparent)]
+    Contract(#[from] ContractError),
+    #[error(transparent)]
+    Sweep(#[from] SweepError),
+    #[error(transparent)]
+    Id(#[from] ids::IdError),
+    #[error("the payment was sent as order {}, but {source}", order.id())]
+    Wait { order: OrderRef, source: wait::WaitError },
+    #[error("order {} is not signed yet, so there is nothing to wait for", order.id())]
+    WaitForDraft { order: OrderRef },
+    #[error("order {order} is not paid, and has ended with the status '{status}': nothing was sent")]
+    EndedUnpaid { order: OrderId, status: Status },
+    #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
+    OutcomeLost { order: OrderId },
+    #[error(
+        "order {} pays the same recipient, and is confirmed although it was cancelled: nothing was created",
+        order.id()
+    )]
+    PaidAfterAll { order: OrderRef },
+    #[error("you have cancelled that payment before, and made it again in transaction {new}: nothing was cancelled")]
+    Remade { new: Txid, is_confirmed: bool },
+    /// `speed-up` has no coin for its child.
+    #[error("{source}")]
+    NoFreeOutput { source: WaitingError, instead: Option<Remedy> },
+    /// The command line is wrong in a way that its parser does not see.
+    #[error("{problem}")]
+    Usage { problem: String },
+    /// The name of an address is unknown, taken or ambiguous.
+    #[error("{problem}")]
+    Name { problem: String },
+    /// No address has this name, neither in the wallet nor in the local testnet that it belongs to.
+    #[error("{problem}")]
+    UnknownName { problem: String, name: Name, testnet: Option<LocalTestnet> },
+    /// Neither a wallet nor a local testnet is there to know a name.
+    #[error("nobody is called {name} here: there is no local testnet, and no wallet file {}", wallet.display())]
+    NoNames { name: Name, wallet: PathBuf },
+    #[error("{problem}")]
+    NotOfTestnet { wallet: PathBuf, problem: String },
+    #[error("{address} is not an address of this wallet")]
+    NotOurs { address: Address },
+    #[error("{address} signed the same text, but with other line ends or in another encoding")]
+    OtherLineEnds { address: Address },
+    #[error("this is not a transaction: {source}")]
+    Transaction { source: DecodeError },
+    /// The owner answered no. `undone` says what did not happen.
+    #[error("{undone}: you did not say yes")]
+    Declined { undone: &'static str },
+}
+
+/// Lets `?` convert the errors that a [`WalletError`] wraps.
+macro_rules! from_library {
+    ($($error:ty),+) => {$(
+        impl From<$error> for ProgramError {
+            fn from(error: $error) -> ProgramError {
+                ProgramError::Wallet(error.into())
+            }
+        }
+    )+};
+}
+
+from_library!(WalletError, CoinError, FileError, KeysError, NetworkError, NodesError, OrderError);
+from_library!(PartialError, PaymentError, PolicyUseError, StateFileError, WaitingError);
+
+impl From<UnreadableFile> for ProgramError {
+    fn from(error: UnreadableFile) -> ProgramError {
+        ContextError::from(error).into()
+    }
+}
+
+impl From<UriError> for ProgramError {
+    fn from(error: UriError) -> ProgramError {
+        match error {
+            UriError::Address(error) => error.into(),
+            _ => ProgramError::Usage { problem: error.to_string() },
+        }
+    }
+}
+
+impl ProgramError {
+    pub fn exit_code(&self) -> Code {
+        match self {
+            ProgramError::Wallet(error) => exit_code_of(error),
+            ProgramError::Wait { .. } => Code::NotConfirmed,
+            ProgramError::Context(ContextError::Node(NodeError::Down(_) | NodeError::Testnet(_))) => Code::Unreachable,
+            ProgramError::Context(_)
+            | ProgramError::Config(
+                ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },
+            )
+            | ProgramError::Address(_)
+            | ProgramError::AccountKey(_)
+            | ProgramError::Id(_)
+            | ProgramError::NotOurs { .. }
+            | ProgramError::Message(MessageError::Malformed { .. })
+            | ProgramError::Transaction { .. }
+            | ProgramError::Words(
+                WordsError::Count { .. }
+                | WordsError::Unknown { .. }
+                | WordsError::Misspelt { .. }
+                | WordsError::Checksum,
+            )
+            | ProgramError::Prompt(PromptError::NoTerminal { .. })
+            | ProgramError::Usage { .. }
+            | ProgramError::Name { .. }
+            | ProgramError::UnknownName { .. }
+            | ProgramError::NoNames { .. }
+            | ProgramError::NotOfTestnet { .. }
+            | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
+                Code::Usage
+            }
+            ProgramError::Sweep(SweepError::Nothing { .. } | SweepError::NothingToMerge) => Code::NotEnoughFunds,
+            ProgramError::Contract(ContractError::CoinGone | ContractError::CannotClose { .. }) => Code::Refused,
+            _ => Code::Failure,
+        }
+    }
+}
+
+fn exit_code_of(error: &WalletError) -> Code {
+    match error {
+        WalletError::Policy(
+            PolicyUseError::Text(_)
+            | PolicyUseError::KeyArgument { .. }
+            | PolicyUseError::Name(_)
+            | PolicyUseError::Unknown { .. }
+            | PolicyUseError::NameTaken { .. },
+        )
+        | WalletError::Partial(PartialError::NoSuchWay { .. })
+        | WalletError::ForeignOrder { .. }
+        | WalletError::NoSuchCoin { .. }
+        | WalletError::Order(OrderError::Unknown { .. })
+        | WalletError::Payment(
+            PaymentError::Dust { .. } | PaymentError::MemoTooLong { .. } | PaymentError::SeveralMax,
+        )
+        | WalletError::Network(
+            NetworkError::Unknown { .. } | NetworkError::Invalid { .. } | NetworkError::Unreadable { .. },
+        )
+        | WalletError::Nodes(NodesError::Light(LightError::NeedsNode)) => Code::Usage,
+        WalletError::Waiting(WaitingError::NotEnough(_)) => Code::NotEnoughFunds,
+        WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. } | OrderError::Stopped { .. }) => {
+            Code::Refused
+        }
+        WalletError::TooLate(_) => Code::Refused,
+        WalletError::Unanswered { .. } => Code::Unreachable,
+        error if error.lacks_funds() => Code::NotEnoughFunds,
+        WalletError::Nodes(error) if error.is_unreachable() => Code::Unreachable,
+        WalletError::Nodes(
+            NodesError::Refused { .. }
+            | NodesError::Unauthorized { .. }
+            | NodesError::Light(LightError::NotTaken { .. }),
+        ) => Code::Refused,
+        _ => Code::Failure,
+    }
+}
+
+#[cfg(test)]
+mod tests;

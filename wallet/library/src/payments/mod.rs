@@ -1,0 +1,58 @@
+//! An open wallet, and what it does. Four types own its state:
+//!
+//! - [`Wallet`] owns the wallet file and the keys. It gives out addresses and signs, and needs no sync for that.
+//! - `ChainData`, a field of the wallet, owns what one sync remembers about the chain for the next: the ledger, its
+//!   cache on disk, and the highest tip seen.
+//! - [`SyncedState`] is what a sync returns: the coins, the orders, and where their transactions are.
+//! - [`LockedState`] is that together with the wallet's lock. Only this type stores an order or broadcasts an attempt.
+//!
+//! An [`OnlineWallet`] is a wallet together with the nodes that it asks. [`plan`] and [`selection`] come from
+//! `tally-wallet-core`.
+//!
+//! Each module imports only from those before it in this table.
+//!
+//! | modules | what |
+//! |---|---|
+//! | [`partial`], [`dates`] | partially signed transactions; the dates of blocks |
+//! | `lists`, `withheld`, `error` | lists in messages; coins that cannot be spent now; [`WalletError`] |
+//! | `chain_data` | `ChainData`, and the scan that fills it |
+//! | `wallet` | [`Wallet`] |
+//! | `lookup` | asks a node about transactions that the ledger lacks, such as double spends |
+//! | `notes` | moves labels and frozen coins to a replacement |
+//! | `synced_state` | [`SyncedState`] and [`LockedState`] |
+//! | [`history`] | the entries of the history, with their labels and recipients |
+//! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
+//! | `coins` | the coins that a payment may spend |
+//! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
+//! | [`planner`] | coin selection for a payment that must conflict with earlier ones |
+//! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
+//! | [`replacement`] | plans the transaction that replaces it (RBF) |
+//! | [`removal`] | the later payments that a replacement removes, and a way to pay more that removes none |
+
+mod chain_data;
+mod coins;
+pub mod dates;
+mod error;
+pub mod history;
+mod lists;
+mod lookup;
+mod notes;
+pub mod partial;
+pub mod planner;
+pub mod pricing;
+pub mod removal;
+pub mod replacement;
+mod sync;
+mod synced_state;
+pub mod unconfirmed;
+mod wallet;
+mod withheld;
+
+pub use coins::{Funds, SpendableCoins, why_not_spendable};
+pub use error::{NextStep, Result, WaitingError, WalletError};
+pub use lists::{few, list_txids};
+pub use notes::{note_payment, watch_payment};
+pub use sync::{OrderHandling, SyncOptions, report_stored_news};
+pub use synced_state::{LockedState, Outgoing, StoredAttempt, SyncedState, change_stored_orders, note_signature};
+pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
+pub use withheld::{WithheldCoins, WithheldSum};
