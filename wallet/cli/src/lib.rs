@@ -1,8 +1,7 @@
 //! The program `wallet`: it parses the command line, runs the command, and prints the result. `tally` runs it too. The
 //! library may not import anything from here.
 //!
-//! This file has `main`, and every failure of the program with its exit code. Each module imports only from those
-//! before it in this table.
+//! This file has `main`. Each module imports only from those before it in this table.
 //!
 //! | modules | what |
 //! |---|---|
@@ -18,6 +17,7 @@
 //! | [`wait`], `outbid` | `--wait`; why a payment waits, and how to pay more |
 //! | `hints` | what to do after an error |
 //! | [`commands`], [`show`] | one file for each command; `tally show` |
+//! | `error`, `kinds` | every failure of the program, and its exit code |
 //! | [`args`] | the list of all commands, and the function that runs each |
 //! | `local` | whose wallet a command means beside a local testnet |
 
@@ -27,11 +27,13 @@ mod advice;
 pub mod args;
 pub mod commands;
 mod context;
+mod error;
 mod event_printer;
 mod flow;
 pub mod formats;
 mod hints;
 pub mod ids;
+mod kinds;
 mod local;
 mod notices;
 pub mod options;
@@ -47,45 +49,23 @@ pub mod wait;
 
 use std::ffi::OsString;
 use std::io;
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use advice::for_wallet;
 use args::{Arguments, Command};
 use clap::error::ErrorKind;
 use clap::{Arg, Args, CommandFactory};
-use commands::{Printed, SweepError};
-use formats::UnreadableFile;
+use commands::Printed;
 use options::{Global, parse_send_amount};
-use prompt::PromptError;
-use tally_local::testnet::{LocalTestnet, NodeError};
-use tally_present::names::Name;
-use tally_present::payment_request::UriError;
-use tally_primitives::address::{Address, AddressError};
-use tally_primitives::encode::DecodeError;
-use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable::one_line;
 use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;
 use tally_process::{arguments, lines, shell};
-use tally_wallet_core::keys::messages::MessageError;
-use tally_wallet_core::keys::{AccountKeyError, KeysError, WordsError};
-use tally_wallet_core::ledger::CoinError;
-use tally_wallet_core::orders::{OrderError, OrderId, OrderRef, Status};
-use tally_wallet_core::plan::PaymentError;
-use tally_wallet_core::policies::PolicyUseError;
-use tally_wallet_library::contracts::ContractError;
-use tally_wallet_library::files::network::NetworkError;
-use tally_wallet_library::files::state_file::StateFileError;
-use tally_wallet_library::files::wallet_file::FileError;
 use tally_wallet_library::files::{state_file, wallet_file};
-use tally_wallet_library::payments::partial::PartialError;
-use tally_wallet_library::payments::removal::Remedy;
-use tally_wallet_library::payments::{WaitingError, WalletError};
-use tally_wallet_library::sources::NodesError;
-use tally_wallet_library::sources::light::LightError;
 
 pub use context::{ConfigError, Context, ContextError, command_for};
+pub use error::{ProgramError, Result};
+pub use kinds::Code;
 pub use notices::Notices;
 
 /// The newest versions of the files that this program writes. It reads older ones too.
@@ -249,194 +229,6 @@ fn hint_for_send_syntax(words: &[OsString]) -> Option<String> {
         false => "send RECIPIENT AMOUNT".to_owned(),
     };
     Some(format!("the recipient and the amount need no option: `wallet {command}`"))
-}
-
-/// The exit codes of all Tallystick programs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Code {
-    Failure = 1,
-    Usage = 2,
-    NotEnoughFunds = 3,
-    /// A node answered, and refused.
-    Refused = 4,
-    Unreachable = 5,
-    /// The payment was sent, but the wait for it has failed. A script must not send it again.
-    NotConfirmed = 6,
-}
-
-/// Of every command.
-pub type Result<T, E = ProgramError> = core::result::Result<T, E>;
-
-#[derive(Debug, thiserror::Error)]
-pub enum ProgramError {
-    #[error(transparent)]
-    Wallet(WalletError),
-    #[error(transparent)]
-    Context(#[from] ContextError),
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error(transparent)]
-    Prompt(#[from] PromptError),
-    #[error(transparent)]
-    Words(#[from] WordsError),
-    #[error(transparent)]
-    AccountKey(#[from] AccountKeyError),
-    #[error(transparent)]
-    Address(#[from] AddressError),
-    #[error(transparent)]
-    Message(#[from] MessageError),
-    #[error(transparent)]
-    Contract(#[from] ContractError),
-    #[error(transparent)]
-    Sweep(#[from] SweepError),
-    #[error(transparent)]
-    Id(#[from] ids::IdError),
-    #[error("the payment was sent as order {}, but {source}", order.id())]
-    Wait { order: OrderRef, source: wait::WaitError },
-    #[error("order {} is not signed yet, so there is nothing to wait for", order.id())]
-    WaitForDraft { order: OrderRef },
-    #[error("order {order} is not paid, and has ended with the status '{status}': nothing was sent")]
-    EndedUnpaid { order: OrderId, status: Status },
-    #[error("order {order} has ended, and the wallet file does not say whether it was paid: nothing was sent")]
-    OutcomeLost { order: OrderId },
-    #[error(
-        "order {} pays the same recipient, and is confirmed although it was cancelled: nothing was created",
-        order.id()
-    )]
-    PaidAfterAll { order: OrderRef },
-    #[error("you have cancelled that payment before, and made it again in transaction {new}: nothing was cancelled")]
-    Remade { new: Txid, is_confirmed: bool },
-    /// `speed-up` has no coin for its child.
-    #[error("{source}")]
-    NoFreeOutput { source: WaitingError, instead: Option<Remedy> },
-    /// The command line is wrong in a way that its parser does not see.
-    #[error("{problem}")]
-    Usage { problem: String },
-    /// The name of an address is unknown, taken or ambiguous.
-    #[error("{problem}")]
-    Name { problem: String },
-    /// No address has this name, neither in the wallet nor in the local testnet that it belongs to.
-    #[error("{problem}")]
-    UnknownName { problem: String, name: Name, testnet: Option<LocalTestnet> },
-    /// Neither a wallet nor a local testnet is there to know a name.
-    #[error("nobody is called {name} here: there is no local testnet, and no wallet file {}", wallet.display())]
-    NoNames { name: Name, wallet: PathBuf },
-    #[error("{problem}")]
-    NotOfTestnet { wallet: PathBuf, problem: String },
-    #[error("{address} is not an address of this wallet")]
-    NotOurs { address: Address },
-    #[error("{address} signed the same text, but with other line ends or in another encoding")]
-    OtherLineEnds { address: Address },
-    #[error("this is not a transaction: {source}")]
-    Transaction { source: DecodeError },
-    /// The owner answered no. `undone` says what did not happen.
-    #[error("{undone}: you did not say yes")]
-    Declined { undone: &'static str },
-}
-
-/// Lets `?` convert the errors that a [`WalletError`] wraps.
-macro_rules! from_library {
-    ($($error:ty),+) => {$(
-        impl From<$error> for ProgramError {
-            fn from(error: $error) -> ProgramError {
-                ProgramError::Wallet(error.into())
-            }
-        }
-    )+};
-}
-
-from_library!(WalletError, CoinError, FileError, KeysError, NetworkError, NodesError, OrderError);
-from_library!(PartialError, PaymentError, PolicyUseError, StateFileError, WaitingError);
-
-impl From<UnreadableFile> for ProgramError {
-    fn from(error: UnreadableFile) -> ProgramError {
-        ContextError::from(error).into()
-    }
-}
-
-impl From<UriError> for ProgramError {
-    fn from(error: UriError) -> ProgramError {
-        match error {
-            UriError::Address(error) => error.into(),
-            _ => ProgramError::Usage { problem: error.to_string() },
-        }
-    }
-}
-
-impl ProgramError {
-    pub fn exit_code(&self) -> Code {
-        match self {
-            ProgramError::Wallet(error) => exit_code_of(error),
-            ProgramError::Wait { .. } => Code::NotConfirmed,
-            ProgramError::Context(ContextError::Node(NodeError::Down(_) | NodeError::Testnet(_))) => Code::Unreachable,
-            ProgramError::Context(_)
-            | ProgramError::Config(
-                ConfigError::Invalid { .. } | ConfigError::Names { .. } | ConfigError::Unreadable { .. },
-            )
-            | ProgramError::Address(_)
-            | ProgramError::AccountKey(_)
-            | ProgramError::Id(_)
-            | ProgramError::NotOurs { .. }
-            | ProgramError::Message(MessageError::Malformed { .. })
-            | ProgramError::Transaction { .. }
-            | ProgramError::Words(
-                WordsError::Count { .. }
-                | WordsError::Unknown { .. }
-                | WordsError::Misspelt { .. }
-                | WordsError::Checksum,
-            )
-            | ProgramError::Prompt(PromptError::NoTerminal { .. })
-            | ProgramError::Usage { .. }
-            | ProgramError::Name { .. }
-            | ProgramError::UnknownName { .. }
-            | ProgramError::NoNames { .. }
-            | ProgramError::NotOfTestnet { .. }
-            | ProgramError::Sweep(SweepError::NoKeys | SweepError::NotAKey { .. } | SweepError::SameWallet) => {
-                Code::Usage
-            }
-            ProgramError::Sweep(SweepError::Nothing { .. } | SweepError::NothingToMerge) => Code::NotEnoughFunds,
-            ProgramError::Contract(ContractError::CoinGone | ContractError::CannotClose { .. }) => Code::Refused,
-            _ => Code::Failure,
-        }
-    }
-}
-
-fn exit_code_of(error: &WalletError) -> Code {
-    match error {
-        WalletError::Policy(
-            PolicyUseError::Text(_)
-            | PolicyUseError::KeyArgument { .. }
-            | PolicyUseError::Name(_)
-            | PolicyUseError::Unknown { .. }
-            | PolicyUseError::NameTaken { .. },
-        )
-        | WalletError::Partial(PartialError::NoSuchWay { .. })
-        | WalletError::ForeignOrder { .. }
-        | WalletError::NoSuchCoin { .. }
-        | WalletError::Order(OrderError::Unknown { .. })
-        | WalletError::Payment(
-            PaymentError::Dust { .. } | PaymentError::MemoTooLong { .. } | PaymentError::SeveralMax,
-        )
-        | WalletError::Network(
-            NetworkError::Unknown { .. } | NetworkError::Invalid { .. } | NetworkError::Unreadable { .. },
-        )
-        | WalletError::Nodes(NodesError::Light(LightError::NeedsNode)) => Code::Usage,
-        WalletError::Waiting(WaitingError::NotEnough(_)) => Code::NotEnoughFunds,
-        WalletError::Order(OrderError::Different { .. } | OrderError::Ended { .. } | OrderError::Stopped { .. }) => {
-            Code::Refused
-        }
-        WalletError::TooLate(_) => Code::Refused,
-        WalletError::Unanswered { .. } => Code::Unreachable,
-        error if error.lacks_funds() => Code::NotEnoughFunds,
-        WalletError::Nodes(error) if error.is_unreachable() => Code::Unreachable,
-        WalletError::Nodes(
-            NodesError::Refused { .. }
-            | NodesError::Unauthorized { .. }
-            | NodesError::Light(LightError::NotTaken { .. }),
-        ) => Code::Refused,
-        _ => Code::Failure,
-    }
 }
 
 #[cfg(test)]
