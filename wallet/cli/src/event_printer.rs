@@ -7,7 +7,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 use tally_process::lines::draw_progress;
 use tally_wallet_core::ledger::{GAP_LIMIT, RESTORE_GAP};
-use tally_wallet_core::orders::BlindSpot;
+use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_library::events::{
     Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome,
     PaymentEvent, ProgressEvent, SourceEvent, WalletEvent,

@@ -10,7 +10,8 @@ use std::rc::Rc;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_wallet_core::keys::hide_in_debug;
-use tally_wallet_core::orders::{BlindSpot, OrderId, OrderRef};
+use tally_wallet_core::orders::safeguards::BlindSpot;
+use tally_wallet_core::orders::{OrderId, OrderRef};
 use tally_wire::peer_address::PeerAddress;
 
 use crate::files::state_file::StateFileError;

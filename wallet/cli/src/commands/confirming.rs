@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
 use tally_process::{lines, signals, wrap};
 use tally_wallet_core::ledger::{ChangeSet, confirmations};
-use tally_wallet_core::orders::{BlindSpot, Book, OrderError, OrderId, OrderRef, Receipt, Status};
+use tally_wallet_core::orders::safeguards::BlindSpot;
+use tally_wallet_core::orders::{Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use tally_wallet_library::files::waiter::Waiter;
 use tally_wallet_library::files::wallet_file::FileError;
 use tally_wallet_library::payments::{

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use tally_present::names::Names;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
-use tally_wallet_core::orders::{Cancellation, Order, OrderId, Terms};
+use tally_wallet_core::orders::safeguards::Cancellation;
+use tally_wallet_core::orders::{Order, OrderId, Terms};
 use tally_wallet_library::payments::{SyncedState, Wallet};
 
 /// A transaction that is about to be sent, or to be handed to its signers.

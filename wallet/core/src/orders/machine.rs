@@ -17,9 +17,10 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Amount, Height};
 
 use super::agreement::ChosenBy;
+use super::safeguards::StatusChange;
 use super::{
-    Attempt, Book, Fate, Intent, Options, Order, OrderError, OrderId, Place, SendRequest, Stage, Status, StatusChange,
-    Stored, Terms, Transfers, View, graph,
+    Attempt, Book, Fate, Intent, Options, Order, OrderError, OrderId, Place, SendRequest, Stage, Status, Stored, Terms,
+    Transfers, View, graph,
 };
 use crate::policies::UnixTime;
 

@@ -9,21 +9,23 @@
 //! No chain contains two transactions that conflict, so no chain pays an order twice. [`Book::handle`] enforces the rule, and has the book stored
 //! before the transaction leaves. Each status follows from the book and one [`View`] of the chain.
 //!
+//! Read the types below, and then these files:
+//!
 //! | file | question |
 //! |---|---|
 //! | `terms.rs` | does a transaction pay what the owner wants? |
 //! | `graph.rs` | when do two transactions conflict? |
 //! | `review.rs` | what is the status of an order, and what must be sent again? |
-//! | `related.rs` | which other orders and transactions pay these recipients? |
-//! | `doubt.rs` | what does the owner know about it? |
 //! | `commands.rs` | which order does a `send` or `retry` mean, and what does that order need? |
-//! | `reference.rs` | how does advice name an order? |
-//! | `agreement.rs` | which coins may another attempt spend? |
-//! | `substitutes.rs` | has the owner paid in another way? |
-//! | `holds.rs` | has a co-signer or a copy of the wallet cancelled or paid it? |
-//! | `remakes.rs` | which cancelled payments does a new one replace, and which may confirm beside it? |
-//! | `removals.rs` | which later payments does a `bump` or `cancel` make again? |
 //! | `machine.rs` | how does an order change? |
+//!
+//! A first reader can skip the rest:
+//!
+//! | file | question |
+//! |---|---|
+//! | [`safeguards`] | could two orders pay the same bill? It has doubt, holds, remakes and substitutes |
+//! | `agreement.rs` | which coins may another attempt spend? |
+//! | `reference.rs` | how does advice name an order? |
 //! | `batch.rs` | how do many orders begin at once? |
 //! | `receipts.rs` | what remains of a finished order? |
 //! | `going_back.rs` | which orders does a local testnet undo when it goes back? |
@@ -33,18 +35,13 @@
 mod agreement;
 mod batch;
 mod commands;
-mod doubt;
 mod going_back;
 mod graph;
-mod holds;
 mod machine;
 mod receipts;
 mod reference;
-mod related;
-mod remakes;
-mod removals;
 mod review;
-mod substitutes;
+pub mod safeguards;
 mod terms;
 
 use core::fmt;
@@ -57,21 +54,19 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::params::ChainId;
 use tally_primitives::units::{Amount, Height};
 
+use self::safeguards::{Doubt, Hold};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
 pub use agreement::Agreement;
 pub use batch::Transfers;
 pub use commands::{Balances, Caller, Intent, Options, OrderError, SendRequest, Step};
-pub use doubt::{Doubt, StatusChange};
 pub use going_back::Survivors;
 pub use graph::{Graph, Stored, in_hex};
 pub use machine::{Answer, Circumstances, CoinChoice, Command, Effect, Event, Facts, Sending, Signed};
 pub use receipts::Receipt;
 pub use reference::OrderRef;
-pub use remakes::Cancellation;
 pub use review::{FINAL_DEPTH, Fate, OwnPayment, Place, Review, Status, View};
-pub use substitutes::BlindSpot;
 pub use terms::{Recipient, SendAmount, Terms};
 
 /// The orders of a wallet on one network.
@@ -91,7 +86,7 @@ pub struct Book {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     earlier_payments: BTreeMap<Txid, RangeInclusive<OrderId>>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    holds: BTreeMap<Txid, holds::Hold>,
+    holds: BTreeMap<Txid, Hold>,
     outcomes: receipts::Outcomes,
     highest_tip: Option<Height>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -189,7 +184,7 @@ impl fmt::Display for OrderId {
 
 impl Book {
     /// Whether the book has nothing to store.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         *self == Book::default()
     }
 
@@ -281,6 +276,11 @@ impl Order {
 
     pub fn terms(&self) -> &Terms {
         &self.terms
+    }
+
+    /// Whether it has these very recipients and amounts.
+    pub fn is_equal_to(&self, terms: &Terms) -> bool {
+        self.terms.digest == terms.digest
     }
 
     pub fn is_cancelled(&self) -> bool {

@@ -12,7 +12,8 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 
-use super::{Book, Doubt, Options, Order, OrderId, OrderRef, Place, Review, Stage, Status, View};
+use super::safeguards::Doubt;
+use super::{Book, Options, Order, OrderId, OrderRef, Place, Review, Stage, Status, View};
 use crate::label::Label;
 use crate::policies::UnixTime;
 
@@ -47,7 +48,7 @@ pub struct Receipt {
 
 impl Receipt {
     /// A receipt that knows only what every format has stored.
-    pub fn new(purpose: Label, digest: String, status: Status, txid: Txid) -> Receipt {
+    pub(crate) fn new(purpose: Label, digest: String, status: Status, txid: Txid) -> Receipt {
         Receipt {
             order: None,
             purpose: Some(purpose),

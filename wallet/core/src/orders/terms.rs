@@ -13,7 +13,7 @@ use tally_primitives::units::Amount;
 pub struct Terms {
     pub recipients: Vec<Recipient>,
     /// A hash that is the same for the same recipients and amounts, in any order.
-    pub digest: String,
+    pub(crate) digest: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,9 +8,10 @@ use tally_primitives::units::Height;
 
 use super::chain::{AMOUNT, Id, Network, Set, Signer, Universe, lock_of};
 use crate::label::Label;
+use crate::orders::safeguards::Doubt;
 use crate::orders::{
-    Answer, Attempt, Book, Command, Doubt, Effect, Event, Facts, Intent, Order, OrderId, Place, Recipient, SendAmount,
-    Signed, Stage, Terms, View,
+    Answer, Attempt, Book, Command, Effect, Event, Facts, Intent, Order, OrderId, Place, Recipient, SendAmount, Signed,
+    Stage, Terms, View,
 };
 use crate::policies::UnixTime;
 

@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 use tally_wallet_core::ledger::{KnownBlock, Ledger, Snapshot};
-use tally_wallet_core::orders::{BlindSpot, Book, FINAL_DEPTH};
+use tally_wallet_core::orders::safeguards::BlindSpot;
+use tally_wallet_core::orders::{Book, FINAL_DEPTH};
 
 use crate::events::{EventSink, SourceEvent};
 use crate::sources::{Nodes, Result};

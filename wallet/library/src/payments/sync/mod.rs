@@ -15,7 +15,8 @@ use std::time::Duration;
 
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::ledger::{ChangeSet, Snapshot};
-use tally_wallet_core::orders::{BlindSpot, Terms};
+use tally_wallet_core::orders::Terms;
+use tally_wallet_core::orders::safeguards::BlindSpot;
 
 use self::incoming::{follow_incoming, report_incoming};
 use self::news::{describe_forgotten, unanswered_in};

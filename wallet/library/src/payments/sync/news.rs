@@ -5,7 +5,8 @@ use tally_primitives::units::Amount;
 use tally_rpc::error::FORBIDDEN;
 use tally_wallet_core::keys::Account;
 use tally_wallet_core::ledger::{ChangeSet, saturating_sum};
-use tally_wallet_core::orders::{Attempt, Book, Fate, Order, OrderRef, Review, Status, StatusChange, View};
+use tally_wallet_core::orders::safeguards::StatusChange;
+use tally_wallet_core::orders::{Attempt, Book, Fate, Order, OrderRef, Review, Status, View};
 
 use crate::events::{Absence, Difference, Loss, Obstacle, Outcome, PaymentEvent};
 use crate::payments::history::{Payees, payees_of};

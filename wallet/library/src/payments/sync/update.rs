@@ -2,7 +2,8 @@
 
 use tally_primitives::hash::Txid;
 use tally_wallet_core::ledger::{ChangeSet, Ledger};
-use tally_wallet_core::orders::{Book, Effect, Event, StatusChange};
+use tally_wallet_core::orders::safeguards::StatusChange;
+use tally_wallet_core::orders::{Book, Effect, Event};
 
 use super::news::{describe_changes, describe_forgotten, moved_notes, unanswered_in};
 use super::{OrderHandling, SyncOptions};

@@ -21,7 +21,8 @@ mod substitutes;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_wallet_core::ledger::Snapshot;
-use tally_wallet_core::orders::{BlindSpot, Book, Order, OrderError, OrderId, OrderRef, Review, View};
+use tally_wallet_core::orders::safeguards::BlindSpot;
+use tally_wallet_core::orders::{Book, Order, OrderError, OrderId, OrderRef, Review, View};
 
 use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};

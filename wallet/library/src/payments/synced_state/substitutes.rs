@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_wallet_core::ledger::{Record, Snapshot};
-use tally_wallet_core::orders::{Attempt, BlindSpot, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Status, Terms};
+use tally_wallet_core::orders::safeguards::BlindSpot;
+use tally_wallet_core::orders::{Attempt, FINAL_DEPTH, Fate, Order, OwnPayment, Place, Status, Terms};
 
 use super::SyncedState;
 use crate::payments::Wallet;

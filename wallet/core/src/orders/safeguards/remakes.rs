@@ -17,8 +17,8 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Transaction};
 
-use super::graph::inputs;
-use super::{Attempt, Book, Command, Intent, Order, OrderId, Review, SendRequest, Signed, Status, Terms};
+use crate::orders::graph::inputs;
+use crate::orders::{Attempt, Book, Command, Intent, Order, OrderId, Review, SendRequest, Signed, Status, Terms};
 
 /// How far the cancellation of an order has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,17 +32,12 @@ pub enum Cancellation {
 
 impl Order {
     /// The other orders whose place this one takes.
-    pub(super) fn replaced_orders(&self) -> impl Iterator<Item = OrderId> {
+    pub(crate) fn replaced_orders(&self) -> impl Iterator<Item = OrderId> {
         self.conflicts_with.into_iter().chain(self.also_conflicts_with.iter().copied())
     }
 
-    pub(super) fn replaces(&self, other: &Order) -> bool {
+    pub(crate) fn replaces(&self, other: &Order) -> bool {
         self.replaced_orders().any(|id| id == other.id)
-    }
-
-    /// Whether it has these very recipients and amounts.
-    pub fn is_equal_to(&self, terms: &Terms) -> bool {
-        self.terms.digest == terms.digest
     }
 }
 
@@ -80,7 +75,7 @@ impl Review<'_> {
 
     /// Whether the attempts of `order` must still conflict with the payments of an order whose place it takes. If that
     /// one was paid after all, the owner is asked about it as a substitute.
-    pub(super) fn must_exclude(&self, order: &Order, replaced: &Order) -> bool {
+    pub(crate) fn must_exclude(&self, order: &Order, replaced: &Order) -> bool {
         self.may_confirm_next(replaced) || (self.is_being_cancelled(replaced) && replaced.is_equal_to(&order.terms))
     }
 
@@ -98,7 +93,7 @@ impl Review<'_> {
     }
 
     /// Whether a `send` makes this cancelled order again.
-    pub(super) fn is_repeated_by(&self, order: &Order, request: &SendRequest) -> bool {
+    pub(crate) fn is_repeated_by(&self, order: &Order, request: &SendRequest) -> bool {
         request.purpose.is_none()
             && request.intent == Intent::Unstated
             && order.is_equal_to(&request.terms)
@@ -158,7 +153,7 @@ impl Review<'_> {
     }
 
     /// Makes `order` take the place of the cancelled orders that its next attempt repeats or corrects.
-    pub(super) fn link_to_cancelling(&self, order: &mut Order, signed: &Signed) {
+    pub(crate) fn link_to_cancelling(&self, order: &mut Order, signed: &Signed) {
         let mut replaced = match &signed.command {
             Command::Begin { wish, .. } => self.orders_to_replace(wish, None),
             Command::Retry { wish, .. } => self.orders_to_replace(wish, Some(order.id)),
@@ -184,7 +179,7 @@ impl Review<'_> {
 
 impl Book {
     /// The owner has made this payment again too, so no other order takes its place any more.
-    pub(super) fn unlink_remade(&mut self, id: OrderId) {
+    pub(crate) fn unlink_remade(&mut self, id: OrderId) {
         for order in &mut self.orders {
             order.also_conflicts_with.retain(|other| *other != id);
         }

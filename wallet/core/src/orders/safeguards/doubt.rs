@@ -23,7 +23,7 @@ use core::ops::Not;
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
 
-use super::{
+use crate::orders::{
     Attempt, Book, Effect, Fate, Intent, Order, OrderId, Receipt, Review, SendRequest, Stage, Status, Terms, View,
 };
 
@@ -37,10 +37,10 @@ pub struct Doubt {
     is_again: bool,
     /// Whether the command had printed the txid, and was interrupted while it waited for a confirmation.
     #[serde(skip_serializing_if = "Not::not")]
-    pub(super) is_wait_interrupted: bool,
+    pub(crate) is_wait_interrupted: bool,
     /// Whether a `send` to one of its recipients came before the owner knew that the cancelled order is paid.
     #[serde(skip_serializing_if = "Not::not")]
-    pub(super) has_cancellation_failed: bool,
+    pub(crate) has_cancellation_failed: bool,
 }
 
 impl Doubt {
@@ -48,7 +48,7 @@ impl Doubt {
         self.exists
     }
 
-    pub(super) fn concerns(self, intent: Intent) -> bool {
+    pub(crate) fn concerns(self, intent: Intent) -> bool {
         match intent {
             Intent::Unstated => self.exists,
             Intent::Again => self.is_again,
@@ -60,14 +60,14 @@ impl Doubt {
         self.exists = true;
     }
 
-    pub(super) fn await_result(&mut self, intent: Intent) {
+    pub(crate) fn await_result(&mut self, intent: Intent) {
         self.begin();
         self.is_again |= intent == Intent::Again;
         self.is_wait_interrupted = false;
         self.has_cancellation_failed = false;
     }
 
-    pub(super) fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         *self = Doubt::default();
     }
 }
@@ -90,7 +90,7 @@ impl StatusChange {
 
 impl Review<'_> {
     /// The attempts that have arrived or are gone.
-    pub fn news(&self) -> Vec<StatusChange> {
+    pub(crate) fn news(&self) -> Vec<StatusChange> {
         let untold = self.book.orders.iter().filter(|order| self.has_untold_payment(order));
         let untold: Vec<&Attempt> = untold.filter_map(|order| self.paying_attempt(order)).collect();
 
@@ -112,7 +112,7 @@ impl Review<'_> {
 
     /// The attempts of other orders that the owner expects in vain. One that is blocked by an unsent rival is not
     /// [news](Review::news) yet.
-    pub(super) fn untold_losses_beside(&self, id: OrderId) -> Vec<Txid> {
+    pub(crate) fn untold_losses_beside(&self, id: OrderId) -> Vec<Txid> {
         let others = self.book.orders.iter().filter(|order| order.id != id).flat_map(|order| &order.attempts);
         let expected = others.filter(|attempt| attempt.is_expected()).map(|attempt| attempt.txid);
         expected.filter(|txid| matches!(self.fate(*txid), Fate::Blocked { .. } | Fate::Held)).collect()
@@ -124,7 +124,7 @@ impl Review<'_> {
     }
 
     /// Whether a `send` to one of its recipients may be meant to take the place of this paid order.
-    pub(super) fn may_seem_cancelled(&self, receipt: &Receipt) -> bool {
+    pub(crate) fn may_seem_cancelled(&self, receipt: &Receipt) -> bool {
         let open = receipt.order.and_then(|id| self.book.order(id).ok());
         let was_refused = receipt.doubt.has_cancellation_failed && receipt.status.is_paid();
         was_refused || open.is_some_and(|order| self.has_untold_payment(order))
@@ -132,7 +132,7 @@ impl Review<'_> {
 
     /// The orders that a new one with these terms may repeat, as a second click does after the first has failed. People
     /// also repeat a `send` that has only printed a draft.
-    pub(super) fn orders_repeated_by(&self, terms: &Terms) -> Vec<OrderId> {
+    pub(crate) fn orders_repeated_by(&self, terms: &Terms) -> Vec<OrderId> {
         if terms.recipients.is_empty() {
             return Vec::new();
         }
@@ -150,12 +150,12 @@ impl Review<'_> {
     }
 
     /// Whether a new order is known to be a payment of its own, and no substitute for one in doubt.
-    pub(super) fn is_distinct(&self, request: &SendRequest) -> bool {
+    pub(crate) fn is_distinct(&self, request: &SendRequest) -> bool {
         let has_doubts = || self.related(&request.terms).orders.iter().any(|order| order.doubt.exists);
         request.purpose.is_some() || request.intent != Intent::Unstated || !has_doubts()
     }
 
-    /// Whether a successful `bump` or `speed-up` counts as the order's [result](super::Event::ResultPrinted). It does
+    /// Whether a successful `bump` or `speed-up` counts as the order's [result](crate::orders::Event::ResultPrinted). It does
     /// not if the `send` has printed nothing: a script may still repeat that command.
     pub fn higher_fee_ends_doubt(&self, order: &Order) -> bool {
         order.doubt.is_wait_interrupted && !order.is_cancelled && !self.status(order).is_setback()
@@ -201,7 +201,7 @@ impl Book {
         }
     }
 
-    /// A `send` without a purpose or `--again` calls this before [`Event::OwnerLooks`](super::Event::OwnerLooks). Its
+    /// A `send` without a purpose or `--again` calls this before [`Event::OwnerLooks`](crate::orders::Event::OwnerLooks). Its
     /// own news comes too late for its owner, and a script may repeat it unchanged.
     pub fn doubt_failed_cancellations(&mut self, view: &View, terms: &Terms) {
         let review = self.review(view);
@@ -217,7 +217,7 @@ impl Book {
     }
 
     /// The doubt is stored first: the owner may act on the news even if the program crashes right after printing it.
-    pub(super) fn tell_news(&mut self, view: &View, has_resent: bool) -> Vec<Effect> {
+    pub(crate) fn tell_news(&mut self, view: &View, has_resent: bool) -> Vec<Effect> {
         let review = self.review(view);
         let mut news = review.news();
         if has_resent {
@@ -232,7 +232,7 @@ impl Book {
         [Effect::Store].into_iter().chain(news.into_iter().map(Effect::Tell)).collect()
     }
 
-    pub(super) fn note_news_printed(&mut self, view: &View) {
+    pub(crate) fn note_news_printed(&mut self, view: &View) {
         for change in self.review(view).news() {
             let stage = if matches!(change, StatusChange::Arrived(_)) { Stage::Accepted } else { Stage::Gone };
             self.set_stage(&change.txid(), stage);
@@ -248,7 +248,7 @@ impl Book {
         }
     }
 
-    /// [`Event::NewsPrinted`](super::Event::NewsPrinted) for a `send` without a purpose or `--again`. The failed
+    /// [`Event::NewsPrinted`](crate::orders::Event::NewsPrinted) for a `send` without a purpose or `--again`. The failed
     /// cancellations of other orders stay news: the next line of a script may make one of those payments again.
     pub fn note_news_printed_by_send(&mut self, view: &View) {
         let is_untold = |order: &Order| !order.is_payment_told && !order.doubt.has_cancellation_failed;
@@ -269,7 +269,7 @@ impl Book {
         }
     }
 
-    pub(super) fn doubt_setbacks(&mut self, view: &View, among: &[OrderId]) {
+    pub(crate) fn doubt_setbacks(&mut self, view: &View, among: &[OrderId]) {
         if among.is_empty() {
             return;
         }
@@ -283,7 +283,7 @@ impl Book {
     /// The command that has signed this transaction warns about the orders that it drops. Returns them as they were.
     ///
     /// Only a replacement reports a draft as dropped. Any other payment may take a draft's coins, which are not reserved.
-    pub(super) fn doubt_dropped(&mut self, view: &View, txid: Txid, includes_drafts: bool) -> Vec<Order> {
+    pub(crate) fn doubt_dropped(&mut self, view: &View, txid: Txid, includes_drafts: bool) -> Vec<Order> {
         let review = self.review(view);
         let mut dropped = review.dropped_by(txid);
         dropped.retain(|order| includes_drafts || !order.payments().next_back().is_some_and(Attempt::is_draft));
@@ -299,7 +299,7 @@ impl Book {
         }
     }
 
-    pub(super) fn note_result_printed(&mut self, view: &View, id: OrderId) {
+    pub(crate) fn note_result_printed(&mut self, view: &View, id: OrderId) {
         self.end_doubt(view, id);
         let Ok(order) = self.order_mut(id) else { return };
         for attempt in order.attempts.iter_mut().filter(|attempt| attempt.stage == Stage::Unanswered) {
@@ -308,7 +308,7 @@ impl Book {
     }
 
     /// With `--again` the owner says that they know of the equal payment, and of a cancelled one that has confirmed.
-    pub(super) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
+    pub(crate) fn end_doubts_of_paid(&mut self, view: &View, terms: &Terms) {
         let mut known = self.review(view).related_receipts(terms);
         known.retain(|receipt| receipt.status.is_paid());
         known.retain(|receipt| receipt.digest == terms.digest || receipt.doubt.has_cancellation_failed);

@@ -13,10 +13,10 @@ use tally_present::conflict::{Conflict, Outcome};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 
-use super::{Attempt, Book, Order, OrderId, Review, Status, View};
+use crate::orders::{Attempt, Book, Order, OrderId, Review, Status, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Hold {
+pub(crate) struct Hold {
     /// It takes the payment's coins, or pays the same. The payment itself, if the local testnet has undone it.
     rival: Txid,
     /// Whether the rival only pays the coins back. Then an equal payment makes this one again.
@@ -37,16 +37,16 @@ impl Book {
     }
 
     /// Ends these holds for the transactions that the network has again.
-    pub(super) fn release_undone(&mut self, present: &BTreeSet<Txid>) {
+    pub(crate) fn release_undone(&mut self, present: &BTreeSet<Txid>) {
         self.holds.retain(|txid, hold| hold.rival != *txid || !present.contains(txid));
     }
 
-    pub(super) fn hold_without_rival(&mut self, txid: Txid) {
+    pub(crate) fn hold_without_rival(&mut self, txid: Txid) {
         self.holds.entry(txid).or_insert(Hold { rival: txid, is_cancellation: false, is_told: false });
     }
 
     /// The hold on the order's newest payment.
-    pub(super) fn hold_of(&self, order: &Order) -> Option<Hold> {
+    pub(crate) fn hold_of(&self, order: &Order) -> Option<Hold> {
         self.holds.get(&order.payments().next_back()?.txid).copied()
     }
 

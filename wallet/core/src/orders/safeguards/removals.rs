@@ -6,7 +6,7 @@
 
 use tally_primitives::hash::Txid;
 
-use super::{Order, OrderId, Review, Status};
+use crate::orders::{Order, OrderId, Review, Status};
 
 impl<'a> Review<'a> {
     /// The order to pay again, once a new attempt of the order `replaced` has removed this transaction. Call this before

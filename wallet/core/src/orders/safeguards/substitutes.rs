@@ -19,7 +19,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
-use super::{Book, Order, OwnPayment, Place, Review, Status};
+use crate::orders::{Book, Order, OwnPayment, Place, Review, Status};
 
 /// Something that a view cannot show.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl Review<'_> {
     }
 
     /// The substitutes that can confirm together with the order's payments, and without them.
-    pub(super) fn independent_substitutes(&self, order: &Order) -> Vec<Txid> {
+    pub(crate) fn independent_substitutes(&self, order: &Order) -> Vec<Txid> {
         let graph = &self.book.graph;
         let rivals: Vec<Txid> = order.payments().flat_map(|payment| self.rivals(payment.txid)).collect();
 
@@ -137,7 +137,7 @@ impl Review<'_> {
         is_later && !is_its_unsent_attempt() && !self.is_other_payment(order, &payment.txid)
     }
 
-    pub(super) fn is_other_payment(&self, order: &Order, txid: &Txid) -> bool {
+    pub(crate) fn is_other_payment(&self, order: &Order, txid: &Txid) -> bool {
         order.other_payments.contains(txid) || self.order_with(txid).is_some_and(|other| other.differs_from(order))
     }
 }
@@ -159,7 +159,7 @@ impl Book {
     }
 
     /// These transactions exist already. If the order is new, they are no substitutes for it.
-    pub(super) fn note_earlier_payments(&mut self, new: &Order, txids: &[Txid]) {
+    pub(crate) fn note_earlier_payments(&mut self, new: &Order, txids: &[Txid]) {
         for txid in txids.iter().filter(|_| new.id > self.last_id) {
             let first = self.earlier_payments.get(txid).map_or(new.id, |orders| *orders.start());
             self.earlier_payments.insert(*txid, first..=new.id);
