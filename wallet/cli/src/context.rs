@@ -27,7 +27,7 @@ use tally_wallet_library::events::EventSink;
 use tally_wallet_library::files::replace::{folder_of, is_same_file, read_text, write_atomically};
 use tally_wallet_library::files::wallet_file::{Closed, FileError, Mark, WalletFile};
 use tally_wallet_library::files::{address_list, network};
-use tally_wallet_library::payments::{OnlineWallet, OrderHandling, SyncOptions, Wallet};
+use tally_wallet_library::payments::{OnlineWallet, SyncOptions, Wallet};
 use tally_wallet_library::sources::light::LightClient;
 use tally_wallet_library::sources::{Endpoint, Nodes, RpcNodes, Scope};
 use tally_wire::peer_address::PeerAddress;
@@ -35,7 +35,7 @@ use tally_wire::peer_address::PeerAddress;
 use super::event_printer::print_events;
 use super::formats::{self, UnreadableFile, first_line};
 use super::notices::note_new_certificate;
-use super::options::{Consent, Global};
+use super::options::Global;
 use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
 
@@ -257,12 +257,6 @@ impl Context {
 
     pub fn sync_options(&self, scope: Scope) -> SyncOptions<'static> {
         SyncOptions { is_background: self.is_background, ..SyncOptions::new(scope) }
-    }
-
-    /// For a command that pays. A dry run sends nothing, not even what the node has forgotten.
-    pub fn sync_options_for_paying(&self, consent: Consent) -> SyncOptions<'static> {
-        let orders = if consent.dry_run { OrderHandling::Observe } else { OrderHandling::Resend };
-        SyncOptions { orders, ..self.sync_options(Scope::Coins) }
     }
 
     /// For a command that continues a swap or channel.

@@ -54,6 +54,16 @@ impl EventPrinter {
                 "{}. A payment into a contract does not pay for a stranger's transaction",
                 held_back_text(&held_back)
             )),
+            WalletEvent::FundingBumpStored(txid) => {
+                self.notices.note(format_args!("the wallet has stored {txid} with the higher fee"));
+            }
+            WalletEvent::PoliciesNotSwept => {
+                self.notices.warning("the policies of the other wallet keep their coins: light mode cannot find them");
+            }
+            WalletEvent::ChannelChangeNotSwept => {
+                self.notices
+                    .warning("the change of closed payment channels stays where it is: light mode cannot find it");
+            }
             WalletEvent::AddressHasLabel => self.notices.warning(format_args!(
                 "this address has a label, which every payment to it gets; `{} address --new` shows one for another \
                  payer",

@@ -7,8 +7,8 @@ use clap::Args;
 use tally_primitives::units::{Amount, AmountParseError, FeeRate};
 use tally_process::proxy::ProxyAddress;
 use tally_wallet_core::ledger::{GAP_LIMIT, RESTORE_GAP};
-use tally_wallet_core::plan::{FeeLimit, SendAmount};
-use tally_wallet_library::payments::pricing::FeeChoice;
+use tally_wallet_core::plan::SendAmount;
+use tally_wallet_library::spending::{self, FeeRequest};
 use tally_wire::peer_address::PeerAddress;
 
 #[derive(Debug, Default, Args)]
@@ -86,7 +86,7 @@ pub struct Paying {
     pub consent: Consent,
 }
 
-#[derive(Debug, Args)]
+#[derive(Clone, Copy, Debug, Args)]
 pub struct FeeOptions {
     /// Fee rate in notches per byte [default: by --confirm-within]
     #[arg(long, value_name = "NOTCH_PER_BYTE", value_parser = parse_rate, conflicts_with = "confirm_within")]
@@ -99,16 +99,9 @@ pub struct FeeOptions {
     pub max_fee: Option<Amount>,
 }
 
-impl FeeOptions {
-    pub fn choice(&self, default_blocks: u32) -> FeeChoice {
-        match self.fee_rate {
-            Some(rate) => FeeChoice::Rate(rate),
-            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
-        }
-    }
-
-    pub fn limit(&self) -> FeeLimit {
-        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
+impl From<FeeOptions> for FeeRequest {
+    fn from(options: FeeOptions) -> FeeRequest {
+        FeeRequest { rate: options.fee_rate, confirm_within: options.confirm_within, max_fee: options.max_fee }
     }
 }
 
@@ -120,6 +113,12 @@ pub struct Consent {
     /// Do not ask before sending
     #[arg(long, short)]
     pub yes: bool,
+}
+
+impl From<Consent> for spending::Consent {
+    fn from(options: Consent) -> spending::Consent {
+        spending::Consent { is_given: options.yes, is_dry_run: options.dry_run }
+    }
 }
 
 /// The most addresses about which a node answers within seconds.

@@ -6,13 +6,10 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
-use tally_wallet_library::payments::pricing::PricedPayment;
 use tally_wallet_library::payments::removal::Remedy;
 use tally_wallet_library::payments::{OnlineWallet, SyncedState};
-use tally_wallet_library::sources::Nodes;
 
 use super::advice::{AdvisedCommand, ShownTxid};
-use super::event_printer::held_back_text;
 use super::{Context, Notices};
 
 /// A large mempool takes a node some milliseconds to describe.
@@ -96,19 +93,6 @@ fn command_for(remedy: Remedy, has_estimate: bool) -> AdvisedCommand {
         }
         Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Short(txid)),
     }
-}
-
-/// Warns before a payment is signed.
-pub(super) fn warn_if_held_back(context: &Context, nodes: &mut Nodes, priced: &PricedPayment) {
-    let Some(held_back) = priced.held_back(nodes) else { return };
-
-    let reason = match held_back.is_by_stranger {
-        true => {
-            "With --yes, the wallet does not pay for a stranger's transaction. If your payment waits too long, bump it"
-        }
-        false => "Without --fee-rate, the wallet pays for them too",
-    };
-    context.notices.warning(format_args!("{}. {reason}", held_back_text(&held_back)));
 }
 
 #[cfg(test)]

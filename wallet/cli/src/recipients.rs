@@ -4,27 +4,16 @@ use tally_present::payment_request::PaymentRequest;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
-use tally_wallet_core::ledger::Label;
 use tally_wallet_core::orders::SendAmount;
+use tally_wallet_library::spending::Payee;
 
 use super::options::parse_send_amount;
 use super::{Context, ProgramError, Result};
 
-#[derive(Debug)]
-pub struct Payee {
-    pub address: Address,
-    pub amount: SendAmount,
-    pub label: Option<Label>,
-    /// The amount in the recipient's link.
-    pub requested: Option<Amount>,
-}
-
-impl Payee {
-    /// A warning if the typed amount is not the one in the link.
-    pub fn overridden_amount(&self) -> Option<String> {
-        let requested = self.requested.filter(|requested| self.amount != SendAmount::Exactly(*requested))?;
-        Some(format!("the link to {} asks for {} TALLY, and you pay another amount", self.address, requested.short()))
-    }
+/// A warning if the typed amount is not the one in the link.
+pub fn overridden_amount(payee: &Payee) -> Option<String> {
+    let requested = payee.requested.filter(|requested| payee.amount != SendAmount::Exactly(*requested))?;
+    Some(format!("the link to {} asks for {} TALLY, and you pay another amount", payee.address, requested.short()))
 }
 
 impl Context {

@@ -22,10 +22,10 @@ use tally_primitives::transaction::DUST_LIMIT;
 use tally_process::shell;
 use tally_wallet_core::ledger::LabelError;
 use tally_wallet_core::plan::{PaymentError, SendAmount, most_recipients};
+use tally_wallet_library::spending::Payee;
 use titles::{Sheet, has_recipient};
 use words::{NOTCH, TOTAL, has_word};
 
-use super::recipients::Payee;
 use super::{Notices, ProgramError, Result, formats};
 
 /// A larger table has more recipients than fit into a transaction.

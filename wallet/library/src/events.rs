@@ -46,6 +46,12 @@ pub enum WalletEvent {
     Progress(ProgressEvent),
     /// A payment into a contract will wait for a stranger's transaction.
     FundingHeldBack(HeldBack),
+    /// The wallet has stored this version of a contract's funding, and leaves it to the contract whether it is sent.
+    FundingBumpStored(Txid),
+    /// A sweep in light mode cannot find the coins under the other wallet's policies.
+    PoliciesNotSwept,
+    /// Nor can it find the change of closed payment channels.
+    ChannelChangeNotSwept,
     /// This address was given out before, because another copy of the wallet would not notice a payment to a new one.
     AddressReused,
     /// An earlier version has labelled the address that it showed to all payers. This lasts until the address is paid,
@@ -173,7 +179,7 @@ pub enum Difference {
 }
 
 /// What the owner can do about an order that has a setback.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Advice {
     Retry {
         order: OrderRef,

@@ -1,6 +1,5 @@
 //! `wallet balance`, and `wallet coins`: the single coins behind the balance. The owner can freeze some, and merge small ones.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
@@ -12,16 +11,15 @@ use tally_primitives::hash::Txid;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::ledger::{
-    Balance, ChangeSet, CoinStatus, Label, OwnedCoin, RESTORE_GAP, Snapshot, confirmations, sum,
+    Balance, ChangeSet, CoinStatus, Label, OwnedCoin, RESTORE_GAP, Snapshot, confirmations, saturating_sum, sum,
 };
-use tally_wallet_core::plan::{self, FeeLimit, Request, Signer, key_input};
-use tally_wallet_library::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
 use tally_wallet_library::payments::{OnlineWallet, SyncedState, Wallet, WalletError, note_payment};
 use tally_wallet_library::sources::{NodesError, Scope};
 
-use super::paying::Session;
+use super::paying;
 use super::policy::{ListedPolicy, holdings};
-use super::sweep::{Batch, SweepError, sign_what_fits};
+use super::sweep::SweepError;
+use super::transfers::{Summary, send_transfers};
 use super::{Printed, look};
 use crate::formats::{render, text_or};
 use crate::ids::{TypedCoin, resolve_coins};
@@ -228,42 +226,23 @@ fn show(
     })
 }
 
-/// A coin must be worth this many times its own fee. Otherwise merging could cost more than it brings.
-const LEAST_WORTH: u64 = 3;
-
 const WAIT: &str = "A transaction that spends several of the merged coins may have to wait for the next block.";
 
-/// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins that one payment can spend.
 fn merge_coins(context: &Context, options: &Paying) -> Result<Printed> {
-    let mut session = Session::open(context, options.consent)?;
-    let Session { online, synced, .. } = &mut session;
-    let mut pricing = Pricing::ask(options.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
-    let rate = pricing.usual().rate;
-
-    let least = rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
-    let mut coins = online.wallet.spendable(&synced.snapshot);
-    // Only confirmed coins: nodes limit chains of unconfirmed transactions.
-    coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
-    coins.sort_by_key(|coin| Reverse(coin.value));
-    let to = online.wallet.change_lock()?;
-    let request = Request::all_to(to, rate, FeeLimit::NONE);
-
-    let mut planned: Vec<(&dyn Signer, PricedPayment)> = Vec::new();
-    // Merging a single coin would only cost a fee.
-    for batch in coins.chunks(plan::most_inputs(key_input())).filter(|batch| batch.len() > 1) {
-        planned.push((&online.wallet.account, pricing.plan(&mut online.nodes, &request, batch)?));
-    }
-    if planned.is_empty() {
+    let mut wallet = paying::open(context, options.consent)?;
+    let transfers = wallet.plan_merge(options.fee.into())?;
+    if transfers.plans.is_empty() {
         return Err(SweepError::NothingToMerge.into());
     }
 
-    let there = sum(planned.iter().flat_map(|(_, priced)| &priced.payment.spent));
-    let prices = planned.iter().map(|(_, priced)| priced.price).collect();
-    let mut reasons = Vec::new();
-    let payments = sign_what_fits(context, &online.wallet.params, synced.book(), planned, &mut reasons)?;
-    let (limit, wording) = (options.fee.limit(), ("Merge", "Merge them?"));
-    let batch = Batch { payments, there, reasons, policies: Vec::new(), prices, limit, wording };
-    // Nodes also limit the size of unconfirmed transactions that depend on each other, to little more than that of a single one.
-    let advice = (batch.payments.len() > 1 && !options.consent.dry_run).then_some(WAIT);
-    batch.carry_out(&mut session, advice)
+    let summary = Summary {
+        verb: "Merge",
+        question: "Merge them?",
+        there: saturating_sum([transfers.amount(), transfers.fee(), transfers.postponed]),
+        reasons: Vec::new(),
+        policies: Vec::new(),
+        // Nodes limit the size of unconfirmed transactions that depend on each other, to little more than that of one.
+        advice: (transfers.plans.len() > 1 && !options.consent.dry_run).then_some(WAIT),
+    };
+    send_transfers(context, &mut wallet, transfers, summary)
 }

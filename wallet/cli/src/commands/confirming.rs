@@ -9,7 +9,7 @@ use std::{mem, process};
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
 use tally_process::{lines, signals, wrap};
-use tally_wallet_core::ledger::{ChangeSet, confirmations};
+use tally_wallet_core::ledger::confirmations;
 use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_core::orders::{Book, OrderError, OrderId, OrderRef, Receipt, Status};
 use tally_wallet_library::files::waiter::Waiter;
@@ -18,8 +18,9 @@ use tally_wallet_library::payments::{
     LockedState, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, history,
 };
 use tally_wallet_library::sources::Scope;
+use tally_wallet_library::spending::LockedWallet;
 
-use super::paying::{Sent, Session};
+use super::paying::Report;
 use super::reporting::EarlyReport;
 use super::{Printed, Reported, sent_in, to_json};
 use crate::advice::for_wallet;
@@ -29,34 +30,33 @@ use crate::{Code, Context, ProgramError};
 
 /// Prints an order that needs no new transaction.
 pub(super) fn report_earlier(
-    mut session: Session<'_>,
-    receipt: &Receipt,
+    context: &Context,
+    mut wallet: LockedWallet,
+    mut receipt: Receipt,
     args: WaitArgs,
 ) -> Result<Printed, ProgramError> {
     if receipt.pays_otherwise {
         return Err(OrderError::PaidOtherwise { txid: receipt.txid }.into());
     }
 
-    let mut receipt = receipt.clone();
-    if session.online.nodes.is_pinned() && receipt.status == Status::Unsent && !session.consent.dry_run {
-        session.synced.resend_attempt(&mut session.online, receipt.txid)?;
-        if session.synced.view().has(&receipt.txid) {
+    if wallet.online.nodes.is_pinned() && receipt.status == Status::Unsent && !wallet.consent.is_dry_run {
+        wallet.synced.resend_attempt(&mut wallet.online, receipt.txid)?;
+        if wallet.synced.view().has(&receipt.txid) {
             receipt.status = Status::Pending;
         }
     }
 
-    let sent = Sent::before(&session.synced, &receipt);
-    Ok(report(session, sent, args))
+    let sent = Report::before(&wallet.synced, &receipt);
+    Ok(report(context, wallet, sent, args))
 }
 
 /// Prints the payment, and waits for it if `args` ask for that. JSON is one object at the end.
-pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printed {
-    let is_waiting = args.wait.is_some() && !session.consent.dry_run && !sent.is_unanswered();
-    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| session.synced.book().reference(id)) else {
-        return sent.report(session);
+pub(super) fn report(context: &Context, mut wallet: LockedWallet, sent: Report, args: WaitArgs) -> Printed {
+    let is_waiting = args.wait.is_some() && !wallet.consent.is_dry_run && !sent.is_unanswered();
+    let Some(order) = sent.order.filter(|_| is_waiting).map(|id| wallet.synced.book().reference(id)) else {
+        return sent.finish(context, wallet);
     };
 
-    let Session { context, mut online, mut synced, .. } = session;
     if sent.is_draft() {
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }
@@ -65,7 +65,8 @@ pub(super) fn report(session: Session<'_>, sent: Sent, args: WaitArgs) -> Printe
     let mut report = json!(sent);
 
     // The node's answer cannot wait for the result. Without it, the next command only prints a note.
-    let _ = synced.store(&mut online.wallet, &ChangeSet::default());
+    let _ = wallet.store_answer();
+    let LockedWallet { mut online, synced, .. } = wallet;
     let waiter = Waiter::mark(&context.wallet, order);
     let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
     let mut synced = synced.unlock();

@@ -15,9 +15,9 @@ use tally_wallet_library::payments::{
     OnlineWallet, SyncedState, WaitingError, Wallet, WalletError, list_txids, watch_payment,
 };
 use tally_wallet_library::sources::{Nodes, NodesError, Scope, coins_at};
+use tally_wallet_library::spending::{NewTransaction, Warning};
 
-use super::removed::warn_of_drops;
-use super::warnings::NewTransaction;
+use super::paying::warn;
 use crate::{Context, Result};
 
 /// A usual payment has one output for its recipient, and one for its change.
@@ -101,16 +101,16 @@ fn send_own(
 
     let terms = online.wallet.terms_of(transaction);
     let command = Command::Broadcast { terms: terms.clone(), displaces };
-    let outgoing = synced.prepare_finished(online, command, transaction.clone())?;
-    warn_of_drops(context, synced, &removal, &replaced, &[]);
+    let record = synced.prepare_finished(online, command, transaction)?;
+    synced.try_out(&record, transaction, |synced, order| {
+        warn(context, &Warning::of_removal(synced, &removal, &replaced, |_| false));
 
-    // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
-    let new = NewTransaction { order: Some(outgoing.order), terms: &terms, coins: &Vec::from_iter(coins) };
-    for warning in new.cancelled_orders(synced) {
-        context.notices.warning(warning);
-    }
+        // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
+        let new = NewTransaction { order: Some(order.id()), terms: &terms, coins: &Vec::from_iter(coins) };
+        warn(context, &new.cancelled_orders(synced));
+    })?;
 
-    synced.send_out(online, outgoing).map_err(|error| explain_refusal(error, synced, txid, replacement))?;
+    synced.send_out(online, &record, transaction).map_err(|error| explain_refusal(error, synced, txid, replacement))?;
     note_replaced(context, transaction, &replaced);
     Ok(())
 }

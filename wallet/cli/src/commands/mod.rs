@@ -26,13 +26,12 @@ pub mod partial;
 mod paying;
 pub mod phrase;
 pub mod policy;
-mod removed;
 mod reporting;
 pub mod send;
 pub mod swap;
 pub mod sweep;
 pub mod transaction;
-mod warnings;
+mod transfers;
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
@@ -42,7 +41,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable;
 use tally_process::tally::commands_in;
 use tally_process::wrap;
-use tally_wallet_core::orders::{Event, OrderId};
+use tally_wallet_core::orders::OrderId;
 use tally_wallet_library::payments::{LockedState, OnlineWallet, SyncedState, Wallet};
 use tally_wallet_library::sources::Scope;
 
@@ -125,7 +124,7 @@ impl Printed {
         let Some(reported) = self.reported.take() else { return };
         let Reported { mut wallet, mut synced, orders, notices } = *reported;
 
-        let end_doubt = |order| synced.record(&mut wallet, Event::ResultPrinted(order));
+        let end_doubt = |order| synced.note_reported(&mut wallet, order);
         if let Err(error) = orders.into_iter().try_for_each(end_doubt) {
             notices.warning(format_args!(
                 "the next equal `wallet send` may repeat this payment instead of paying: {error}"

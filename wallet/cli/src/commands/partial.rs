@@ -30,15 +30,14 @@ use tally_wallet_library::payments::{
     Funds, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, note_signature,
 };
 use tally_wallet_library::sources::{NodesError, Scope};
+use tally_wallet_library::spending::{NewTransaction, Payee, Warning};
 
 use super::finished::{Replacement, send_foreign, send_from};
-use super::paying::fee_parts;
-use super::warnings::NewTransaction;
+use super::paying::{fee_parts, warn};
 use super::{Printed, sent_in};
 use crate::formats::{self, first_line};
 use crate::options::{parse_rate, parse_send_amount};
-use crate::outbid::warn_if_held_back;
-use crate::recipients::Payee;
+use crate::recipients::overridden_amount;
 use crate::saved_output::find_transaction;
 use crate::{Context, ProgramError, Result, prompt};
 
@@ -331,8 +330,8 @@ fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     let priced =
         planner.plan_conflicting(&conflicts, request, &coins).map_err(|error| error.with_withheld(withheld))?;
 
-    warn_if_held_back(context, &mut nodes, &priced);
     let PricedPayment { payment, price } = priced;
+    warn(context, &price.held_back(&payment, &mut nodes).map(Warning::HeldBack));
     explain_payment(context, &synced, &terms, &payment, &price);
 
     let input = |coin: &OwnedCoin| {
@@ -351,17 +350,13 @@ fn explain_payment(context: &Context, synced: &SyncedState, terms: &Terms, payme
     }
 
     let coins = Vec::from_iter(payment.spent.iter().map(|coin| coin.outpoint));
-    for warning in (NewTransaction { order: None, terms, coins: &coins }).drafts_with_its_coins(synced, &[]) {
-        context.notices.warning(warning);
-    }
+    warn(context, &NewTransaction { order: None, terms, coins: &coins }.drafts_with_its_coins(synced, &[]));
 }
 
 fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Result<Terms> {
     let to = context.address_in(&options.address, params)?;
     let requested = context.request_in(&options.address)?.amount;
-    if let Some(warning) =
-        (Payee { address: to.clone(), amount: options.amount, label: None, requested }).overridden_amount()
-    {
+    if let Some(warning) = overridden_amount(&Payee { requested, ..Payee::new(to.clone(), options.amount) }) {
         context.notices.warning(warning);
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tally_primitives::sync;
 use tally_wallet_core::orders::OrderRef;
 use tally_wallet_library::files::wallet_file::WalletFile;
-use tally_wallet_library::payments::change_stored_orders;
+use tally_wallet_library::payments::note_interrupted_wait;
 
 /// How long Ctrl-C waits for the wallet's lock. A look at the chain may hold it.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
@@ -56,13 +56,7 @@ impl EarlyReport {
     /// Lets a later `bump` end the order's doubt. If this fails, the doubt only lasts longer, which never pays twice.
     pub fn store_interruption(&self) {
         let Some(mut file) = self.file.as_ref().filter(|_| self.is_printed()).map(sync::lock) else { return };
-
-        let id = self.order.id();
-        let _ = change_stored_orders(&mut file, LOCK_PATIENCE, |book| {
-            if self.order.means(book.reference(id)) {
-                book.note_interrupted_wait(id);
-            }
-        });
+        let _ = note_interrupted_wait(&mut file, self.order, LOCK_PATIENCE);
     }
 }
 

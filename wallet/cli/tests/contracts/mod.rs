@@ -11,6 +11,7 @@ mod drafts;
 mod expiring;
 mod fees;
 mod late;
+mod library;
 mod losses;
 mod merging;
 mod moved;

@@ -201,7 +201,7 @@ impl OnlineWallet {
         let planned = pricing.plan(&mut self.nodes, &request, &coins);
         let priced = planned.map_err(|error| error.with_withheld(self.wallet.withheld(snapshot)))?;
 
-        if let Some(held_back) = priced.held_back(&mut self.nodes) {
+        if let Some(held_back) = priced.price.held_back(&priced.payment, &mut self.nodes) {
             self.wallet.events.emit(WalletEvent::FundingHeldBack(held_back));
         }
         Ok(priced.payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
@@ -218,8 +218,8 @@ impl OnlineWallet {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
-        let outgoing = synced.prepare_finished(self, command, funding.clone())?;
-        synced.send_out(self, outgoing)?;
+        let record = synced.prepare_finished(self, command, &funding)?;
+        synced.send_out(self, &record, &funding)?;
         Ok(funding)
     }
 

@@ -434,6 +434,19 @@ impl Price {
         self.paid.missing_fee(self.rate)
     }
 
+    /// Whether ancestors that the payment does not pay for keep it out of the next block.
+    pub fn held_back(&self, payment: &Payment, nodes: &mut Nodes) -> Option<HeldBack> {
+        let Price { paid, unpaid, source, .. } = *self;
+        if unpaid.size == 0 {
+            return None;
+        }
+
+        let size = payment.size.saturating_add(paid.size).saturating_add(unpaid.size);
+        let rate = FeeRate::of(saturating_sum([payment.fee, paid.fee, unpaid.fee]), size);
+        let needed = Pricing::ask(FeeChoice::WithinBlocks(NEXT_BLOCK), nodes).ok()?.rate_for(size);
+        (rate < needed).then_some(HeldBack { rate, needed, is_by_stranger: source != RateSource::Given })
+    }
+
     /// What all ancestors lack, whether the transaction pays it or not.
     fn missing_fee(&self) -> Amount {
         saturating_sum([self.fee_for_parents(), self.unpaid.missing_fee(self.rate)])
@@ -444,19 +457,6 @@ impl PricedPayment {
     /// What a confirmation in time would cost.
     fn cost(&self) -> Amount {
         saturating_sum([self.payment.fee, self.price.unpaid.missing_fee(self.price.rate)])
-    }
-
-    /// Whether ancestors that it does not pay for keep it out of the next block.
-    pub fn held_back(&self, nodes: &mut Nodes) -> Option<HeldBack> {
-        let Price { paid, unpaid, source, .. } = self.price;
-        if unpaid.size == 0 {
-            return None;
-        }
-
-        let size = self.payment.size.saturating_add(paid.size).saturating_add(unpaid.size);
-        let rate = FeeRate::of(saturating_sum([self.payment.fee, paid.fee, unpaid.fee]), size);
-        let needed = Pricing::ask(FeeChoice::WithinBlocks(NEXT_BLOCK), nodes).ok()?.rate_for(size);
-        (rate < needed).then_some(HeldBack { rate, needed, is_by_stranger: source != RateSource::Given })
     }
 }
 

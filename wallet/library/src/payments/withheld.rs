@@ -1,6 +1,7 @@
 //! Coins that exist, but that no payment may spend now. `send`, `sweep` and the others explain them in the same words.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
@@ -21,8 +22,33 @@ pub struct WithheldCoins {
 
 pub struct WithheldSum {
     pub amount: Amount,
-    /// Completes "they are".
-    pub reason: String,
+    pub reason: WithheldReason,
+}
+
+/// Its text completes "they are".
+#[derive(Clone, Copy)]
+pub enum WithheldReason {
+    Frozen,
+    Immature { matures_at: Height },
+    Unconfirmed,
+    Locked,
+    NotInOrder,
+    NotWorthFee,
+}
+
+impl fmt::Display for WithheldReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            WithheldReason::Frozen => f.write_str("frozen"),
+            WithheldReason::Immature { matures_at } => {
+                write!(f, "immature rewards, all spendable from block {matures_at}")
+            }
+            WithheldReason::Unconfirmed => f.write_str("unconfirmed"),
+            WithheldReason::Locked => f.write_str("under a time lock"),
+            WithheldReason::NotInOrder => f.write_str("not part of this order"),
+            WithheldReason::NotWorthFee => f.write_str("coins worth less than their fee"),
+        }
+    }
 }
 
 impl WithheldCoins {
@@ -61,12 +87,12 @@ impl WithheldCoins {
 
     /// The sums that are not zero.
     pub fn sums(&self) -> impl Iterator<Item = WithheldSum> + use<> {
-        let immature = format!("immature rewards, all spendable from block {}", self.matures_at);
+        let immature = WithheldReason::Immature { matures_at: self.matures_at };
         let sums = [
-            WithheldSum { amount: self.frozen, reason: "frozen".to_owned() },
+            WithheldSum { amount: self.frozen, reason: WithheldReason::Frozen },
             WithheldSum { amount: self.immature, reason: immature },
-            WithheldSum { amount: self.unconfirmed, reason: "unconfirmed".to_owned() },
-            WithheldSum { amount: self.locked, reason: "under a time lock".to_owned() },
+            WithheldSum { amount: self.unconfirmed, reason: WithheldReason::Unconfirmed },
+            WithheldSum { amount: self.locked, reason: WithheldReason::Locked },
         ];
         sums.into_iter().filter(|sum| sum.amount > Amount::ZERO)
     }

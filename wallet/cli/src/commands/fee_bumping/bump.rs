@@ -2,22 +2,16 @@
 
 use clap::Args;
 use serde::Serialize;
-use tally_primitives::address::Address;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::saturating_sum;
-use tally_wallet_core::orders::{Command, OrderId};
-use tally_wallet_library::payments::pricing::PricedPayment;
 use tally_wallet_library::payments::removal::{Remedy, Removal};
-use tally_wallet_library::payments::replacement::{BumpOptions, PlannedBump, Replaceable};
-use tally_wallet_library::payments::unconfirmed::WaitingPayment;
 use tally_wallet_library::payments::{WaitingError, history};
+use tally_wallet_library::spending::LockedWallet;
 
-use super::remake::remake_removed;
-use super::{FeeBumpArgs, urgent_pricing};
+use super::{FeeBumpArgs, remake_removed};
 use crate::commands::Printed;
-use crate::commands::paying::{Draft, Session, describe};
-use crate::outbid::warn_if_held_back;
+use crate::commands::paying::{self, Report, ask_consent};
 use crate::{Context, Result};
 
 /// Replaces an unconfirmed payment by one with a higher fee (RBF).
@@ -26,49 +20,47 @@ use crate::{Context, Result};
 pub(crate) fn bump(context: &Context, args: &Bump) -> Result<Printed> {
     // A short id needs a sync of its own, which sends nothing.
     let txid = args.common.payment.resolve(context)?;
-    let consent = args.common.paying.consent;
+    let paying = &args.common.paying;
 
-    // The session locks the wallet, so that no other process replaces the same payment. Then it syncs, and sends again
-    // what the node has forgotten.
-    let mut session = Session::open(context, consent)?;
+    // Lock the wallet, so that no other process replaces the same payment. Then sync, and send again what the node has
+    // forgotten.
+    let mut wallet = paying::open(context, paying.consent)?;
 
     // 1. Find the payment, its order, its coins, and the fees that a replacement must outbid.
-    let payment = WaitingPayment::find(&mut session.online, &session.synced, txid)?;
-    let order = payment.find_or_add_order(&session.online.wallet, &mut session.synced)?;
-    let original = Replaceable::new(&mut session.online, &session.synced, payment)?;
+    let original = wallet.find_original(txid)?;
     if args.keep_descendants
-        && let Some(descendant) = descendant_to_raise(&mut session, txid)?
+        && let Some(descendant) = descendant_to_raise(&mut wallet, txid)?
     {
-        return Ok(refuse(&session, txid, descendant));
+        return Ok(refuse(context, &wallet, txid, descendant));
     }
 
     // 2. Choose the higher fee. It comes from the change or from another coin, or with `--from-payment` from the amount.
-    let unsigned = raise_fee(&mut session, order, original, args)?;
-
-    // 3. Sign, and name the later payments that spend the original's change and disappear with it. The replacement
-    // stays in memory unless the owner agrees, or has passed `--yes`.
-    let signed = session.sign(unsigned)?;
+    // The plan names the later payments that spend the original's change, and disappear with it.
+    let plan = wallet.plan_bump(original, paying.fee.into(), args.from_payment)?;
     if args.keep_descendants
-        && let Some(just_arrived) = signed.removal.transactions.first()
+        && let Some(just_arrived) = plan.removal.transactions.first()
     {
-        return Ok(refuse(&session, txid, just_arrived.txid));
+        return Ok(refuse(context, &wallet, txid, just_arrived.txid));
     }
-    if consent.dry_run {
-        return Ok(signed.into_preview().print(context));
+
+    // 3. Sign. The replacement stays in memory unless the owner agrees, or has passed `--yes`.
+    let signed = wallet.sign(plan)?;
+    if paying.consent.dry_run {
+        return Ok(Report::preview(context, &signed));
     }
-    let approved = session.ask_consent(signed)?;
+    let approved = ask_consent(context, &mut wallet, signed)?;
 
     // 4. Store it in the wallet file before any node sees it. The original stays there too, because it may still
     // confirm.
-    let stored = session.store(approved)?;
+    let stored = wallet.store(approved)?;
 
     // 5. Broadcast it, and record the node's answer or its lack.
-    let mut sent = session.broadcast(stored)?;
+    let sent = wallet.broadcast(stored)?;
 
     // 6. Make those later payments again, from the change of the replacement.
-    remake_removed(&mut session, &mut sent);
+    let report = remake_removed(context, &mut wallet, sent);
 
-    Ok(sent.report_higher_fee(txid, session))
+    Ok(report.finish_higher_fee(txid, context, wallet))
 }
 
 #[derive(Debug, Args)]
@@ -83,29 +75,6 @@ pub struct Bump {
     pub common: FeeBumpArgs,
 }
 
-/// Plans the replacement, and writes the summary that the owner agrees to.
-fn raise_fee(session: &mut Session<'_>, order: OrderId, original: Replaceable, args: &Bump) -> Result<Draft> {
-    let Session { context, online, synced, .. } = session;
-    let fee = &args.common.paying.fee;
-    let txid = original.payment.txid;
-
-    let pricing = urgent_pricing(fee, &mut online.nodes)?;
-    synced.refuse_if_paid_otherwise(&txid)?;
-
-    let options = BumpOptions { limit: fee.limit(), from_payment: args.from_payment };
-    let PlannedBump { priced, recipients } = original.plan_bump(online, pricing, options)?;
-    warn_if_held_back(context, &mut online.nodes, &priced);
-    let PricedPayment { payment, price } = priced;
-
-    let addresses: Vec<Address> = recipients.into_iter().map(|lock| online.wallet.address_to(lock)).collect();
-    let parents = if price.paid.size > 0 { ", but waits for its unconfirmed parents" } else { "" };
-    let mut summary = vec![format!("Replace {txid}"), format!("which pays {} now{parents}", original.to_beat.rate)];
-    summary.extend(describe(&payment, (&addresses, &context.readable_names()), &price));
-
-    let command = if original.is_cancellation { Command::Cancel(order) } else { Command::Bump(order) };
-    Ok(Draft::new(command, payment, summary.join("\n"), "Replace it?").replacing(original))
-}
-
 /// The result of `--keep-descendants`, if there are some.
 #[derive(Serialize)]
 struct Refusal {
@@ -115,8 +84,8 @@ struct Refusal {
     amount: Option<Amount>,
 }
 
-fn descendant_to_raise(session: &mut Session<'_>, txid: Txid) -> Result<Option<Txid>> {
-    let Session { online, synced, .. } = session;
+fn descendant_to_raise(wallet: &mut LockedWallet, txid: Txid) -> Result<Option<Txid>> {
+    let LockedWallet { online, synced, .. } = wallet;
     let removal = Removal::by_bump(online, synced, txid)?;
     let Some(last) = removal.transactions.first() else { return Ok(None) };
 
@@ -126,9 +95,9 @@ fn descendant_to_raise(session: &mut Session<'_>, txid: Txid) -> Result<Option<T
     }))
 }
 
-fn refuse(session: &Session<'_>, txid: Txid, descendant: Txid) -> Printed {
-    let paid = saturating_sum(history::payees_of(&session.online.wallet, &session.synced, &descendant).into_values());
+fn refuse(context: &Context, wallet: &LockedWallet, txid: Txid, descendant: Txid) -> Printed {
+    let paid = saturating_sum(history::payees_of(&wallet.online.wallet, &wallet.synced, &descendant).into_values());
     let refusal = Refusal { raise_instead: descendant, amount: (paid > Amount::ZERO).then_some(paid) };
     let error = WaitingError::HasDescendant { txid, descendant };
-    Printed::new(session.context, &refusal, "Nothing was sent.").but(Some(error.into()))
+    Printed::new(context, &refusal, "Nothing was sent.").but(Some(error.into()))
 }

@@ -1,76 +1,78 @@
 //! `wallet send`: the function [`send`] is the whole path of a payment.
 //!
+//! The library's [`spending`](tally_wallet_library::spending) has the steps. The files here add the words:
+//!
 //! | file | what |
 //! |---|---|
-//! | `order.rs` | step 1: is this a new payment, or one that the wallet has made before? |
-//! | `selection.rs` | step 2: the fee rate, the coins and the change |
-//! | `summary.rs`, `labels.rs` | the end of step 2: what the owner reads, and the labels of a table's rows |
-//! | `../paying.rs` | steps 3 to 5, which `bump`, `cancel` and `speed-up` take too |
-//! | `../confirming.rs` | afterwards: `--wait` |
+//! | `questions.rs` | asks whether a payment is an earlier one |
 //! | `retry.rs` | `wallet retry`, whose owner names the order |
+//! | `../paying` | the summary, the question and the result, for `bump`, `cancel` and `speed-up` too |
+//! | `../confirming.rs` | afterwards: `--wait` |
 
-mod labels;
-mod order;
+mod questions;
 pub mod retry;
-mod selection;
-mod summary;
 
 use std::path::PathBuf;
 
 use clap::Args;
 use tally_primitives::address::Address;
-use tally_primitives::transaction::OutPoint;
-use tally_wallet_core::ledger::{Label, saturating_sum, sum};
-use tally_wallet_core::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
-use tally_wallet_core::policies::PolicyUseError;
-use tally_wallet_library::payments::{Funds, OnlineWallet, SyncOptions};
+use tally_wallet_core::ledger::Label;
+use tally_wallet_core::orders::{Intent, SendAmount};
+use tally_wallet_library::payments::SyncOptions;
+use tally_wallet_library::sources::Scope;
+use tally_wallet_library::spending::{FoundOrder, Instruction, LockedWallet, Payee};
 
-use self::order::{FoundOrder, find_order};
-use self::selection::select_coins;
-use super::paying::Session;
+use super::paying::{Report, ask_consent};
 use super::{Printed, confirming};
 use crate::ids::{TypedCoin, resolve_coins};
 use crate::options::{Paying, pasted};
-use crate::recipients::{self, Payee};
 use crate::wait::WaitArgs;
-use crate::{Context, Result, spreadsheet};
+use crate::{Context, Result, recipients, spreadsheet};
 
 /// Pays the recipients on the command line.
 ///
 /// An [order](tally_wallet_core::orders) is the wallet's record of one intended payment, with all transactions that were signed for
 /// it. At most one of them can confirm.
 pub(crate) fn send(context: &Context, args: &Send) -> Result<Printed> {
-    // The session locks the wallet until the broadcast is over, so that no other process selects the same coins. The
+    // The wallet stays locked until the broadcast is over, so that no other process selects the same coins. The
     // instruction has the recipients, amounts and options of the command line.
-    let (mut session, mut instruction) = open_and_sync(context, args)?;
+    let (mut wallet, instruction) = open_and_sync(context, args)?;
 
     // 1. Find the order. A command with an earlier one's idempotency key (`--purpose`), or one that is repeated after a
     // crash, means the earlier order and must not pay twice. If that is in doubt, the owner is asked.
-    let order = match find_order(&session, &mut instruction)? {
-        FoundOrder::AlreadySent(receipt) => return confirming::report_earlier(session, &receipt, args.wait),
-        FoundOrder::ToPay(order) => order,
+    let mut found = wallet.find_order(&instruction)?;
+    questions::note_if_repeated(context, &instruction, &found);
+    let order = loop {
+        match found {
+            FoundOrder::ToPay(order) => break order,
+            FoundOrder::AlreadySent(receipt) => {
+                return confirming::report_earlier(context, wallet, *receipt, args.wait);
+            }
+            FoundOrder::Question(question) => found = questions::ask(context, &wallet, question)?,
+        }
     };
 
     // 2. Choose a fee rate, and select coins that cover the amounts and the fee. The rest returns as change.
-    let unsigned = select_coins(&mut session, instruction, order, &args.paying.fee)?;
+    let plan = wallet.plan(instruction, order)?;
 
     // 3. Sign. The transaction stays in memory unless the owner agrees to its amounts and fee, or has passed `--yes`.
-    let signed = session.sign(unsigned)?;
+    let signed = wallet.sign(plan)?;
     if args.paying.consent.dry_run {
-        return Ok(signed.into_preview().print(context));
+        return Ok(Report::preview(context, &signed));
     }
-    let approved = session.ask_consent(signed)?;
+    let approved = ask_consent(context, &mut wallet, signed)?;
 
     // 4. Store it in the wallet file before any node sees it. If the program crashes or the node's answer gets lost,
     // the next command sends this same transaction again.
-    let stored = session.store(approved)?;
+    let stored = wallet.store(approved)?;
 
     // 5. Broadcast it, and record the node's answer or its lack. A transaction that needs the signatures of other
     // wallets is only printed.
-    let sent = session.broadcast(stored)?;
+    let sent = wallet.broadcast(stored)?;
 
     // Release the lock and print the result. With `--wait`, follow the order until it has enough confirmations.
-    Ok(confirming::report(session, sent, args.wait))
+    let report = Report::sent(context, &wallet, sent);
+    Ok(confirming::report(context, wallet, report, args.wait))
 }
 
 #[derive(Debug, Args)]
@@ -128,20 +130,8 @@ pub struct Send {
     pub wait: WaitArgs,
 }
 
-/// What the owner has said about a payment.
-struct Instruction {
-    /// The part that the order keeps.
-    request: SendRequest,
-    /// The recipients with their addresses and labels.
-    payees: Vec<Payee>,
-    /// The name of the policy that pays.
-    from: Option<String>,
-    /// The coins to spend. If there are none, the wallet selects them.
-    coins: Vec<OutPoint>,
-}
-
 /// Reads the command line, opens and locks the wallet, and asks the node for its coins.
-fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, Instruction)> {
+fn open_and_sync(context: &Context, args: &Send) -> Result<(LockedWallet, Instruction)> {
     // Before the passphrase: nobody should type it for a command line with a mistake.
     let mut payees = recipients::read(context, &args.recipients)?;
     let coins = resolve_coins(context, &args.coins)?;
@@ -161,46 +151,30 @@ fn open_and_sync<'a>(context: &'a Context, args: &Send) -> Result<(Session<'a>, 
         payees = spreadsheet::read(path, &online.wallet.params, &context.owners(), &context.notices)?;
     }
 
-    let recipients = payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
-    let terms = Terms::new(recipients.collect(), &online.wallet.params.address_prefix);
-    let plain_send = (args.purpose.is_none() && !args.again && !args.new_order).then_some(&terms);
+    let instruction = Instruction {
+        payees,
+        purpose: args.purpose.clone(),
+        intent: intent_of(args),
+        memo: args.memo.clone().unwrap_or_default(),
+        label: args.label.clone(),
+        from: args.from.clone(),
+        coins,
+        fee: args.paying.fee.into(),
+    };
+    let terms = instruction.terms(&online.wallet.params);
+    let plain_send = (instruction.purpose.is_none() && instruction.intent == Intent::Unstated).then_some(&terms);
 
     online.nodes.limit_calls(args.wait.call_limit_before());
-    let sync_options = SyncOptions { excerpt_for, plain_send, ..context.sync_options_for_paying(args.paying.consent) };
-    let mut session = Session::begin(context, online, args.paying.consent, sync_options)?;
-
-    let request = read_request(&mut session, args, terms)?;
-    Ok((session, Instruction { request, payees, from: args.from.clone(), coins }))
+    let options = SyncOptions { excerpt_for, plain_send, ..context.sync_options(Scope::Coins) };
+    Ok((LockedWallet::lock_and_sync(online, args.paying.consent.into(), options)?, instruction))
 }
 
-fn read_request(session: &mut Session<'_>, args: &Send, terms: Terms) -> Result<SendRequest> {
-    let wallet = &session.online.wallet;
-    let policy_named = |name: &String| wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() });
-    let from = args.from.as_ref().map(policy_named).transpose()?.map(|known| known.policy.hash());
-    let memo = args.memo.clone().unwrap_or_default();
-    let mut options = Options { memo, label: args.label.clone(), from, balances: None };
-    if terms.max_to().is_some() {
-        options.balances = Some(balances_for_max(session, &options)?);
-    }
-
+fn intent_of(args: &Send) -> Intent {
     // A dry run with `--again` always shows a second payment.
-    let intent = match args.again {
+    match args.again {
         _ if args.new_order => Intent::New,
         true if args.paying.consent.dry_run => Intent::New,
         true => Intent::Again,
         false => Intent::Unstated,
-    };
-    Ok(SendRequest { terms, purpose: args.purpose.clone(), options, intent })
-}
-
-/// How much money a `max` could mean.
-fn balances_for_max(session: &mut Session<'_>, options: &Options) -> Result<Balances> {
-    let OnlineWallet { wallet, nodes } = &mut session.online;
-    let Funds { coins, withheld, .. } = match options.from.and_then(|lock| wallet.file.state().policies.get(&lock)) {
-        Some(known) => Funds::of_policy(wallet, &session.synced, nodes, &known.policy, &[])?,
-        None => Funds::of_wallet(wallet, &session.synced.snapshot),
-    };
-
-    let before = saturating_sum([sum(&coins), withheld.waiting()]);
-    Ok(Balances { before, after: before })
+    }
 }

@@ -3,16 +3,15 @@
 
 use clap::Args;
 use serde_json::json;
-use tally_wallet_core::orders::{Caller, CoinChoice, OrderError, OrderId, OrderRef, Recipient, Status, Step};
-use tally_wallet_library::payments::{SyncedState, Wallet, WalletError};
+use tally_wallet_core::orders::{OrderError, OrderId, OrderRef, Status};
+use tally_wallet_library::payments::WalletError;
+use tally_wallet_library::sources::Scope;
+use tally_wallet_library::spending::{FoundOrder, LockedWallet};
 
-use super::Instruction;
-use super::order::{UnpaidOrder, ask_about_substitute, caller_of};
-use super::selection::select_coins;
-use crate::commands::paying::{Draft, Session};
+use super::questions;
+use crate::commands::paying::{Report, sign_and_send};
 use crate::commands::{Printed, confirming};
-use crate::options::{FeeOptions, Paying, pasted};
-use crate::recipients::Payee;
+use crate::options::{Paying, pasted};
 use crate::wait::WaitArgs;
 use crate::{Context, ProgramError, Result};
 
@@ -41,74 +40,35 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
     let consent = args.paying.consent;
     let mut online = context.online()?;
     online.nodes.limit_calls(args.wait.call_limit_before());
-    let mut session = Session::begin(context, online, consent, context.sync_options_for_paying(consent))?;
+    let mut wallet = LockedWallet::lock_and_sync(online, consent.into(), context.sync_options(Scope::Coins))?;
 
-    let synced = &session.synced;
-    let caller = Caller { pays_anyway: args.anyway, ..caller_of(&session) };
-    let id = synced.check_reference(args.order)?;
-    let step = match synced.review().retry(id, &caller) {
-        Err(OrderError::Finished { .. }) => return Ok(report_finished(session, id, args.wait)),
-        step => ask_about_substitute(&session, &caller, step)?,
-    };
-    if let Step::Report(receipt) = step {
-        return confirming::report_earlier(session, &receipt, args.wait);
+    let id = wallet.synced.check_reference(args.order)?;
+    match wallet.find_retry(id, args.anyway) {
+        Err(WalletError::Order(OrderError::Finished { .. })) => {
+            return Ok(report_finished(context, wallet, id, args.wait));
+        }
+        Err(error) => return Err(error.into()),
+        Ok(FoundOrder::AlreadySent(receipt)) => {
+            return confirming::report_earlier(context, wallet, *receipt, args.wait);
+        }
+        // The only answer that goes on is "pay anyway".
+        Ok(FoundOrder::Question(question)) => drop(questions::ask(context, &wallet, question)?),
+        Ok(FoundOrder::ToPay(_)) => {}
     }
 
-    let draft = plan_attempt(&mut session, id, &args.paying.fee)?;
-    let sent = session.sign_and_send(draft)?;
-    Ok(confirming::report(session, sent, args.wait))
-}
-
-/// The transaction that `retry --yes` would sign for an order. `None` if the order needs none.
-pub(in crate::commands) fn plan_without_asking(
-    session: &mut Session<'_>,
-    id: OrderId,
-    fee: &FeeOptions,
-) -> Result<Option<Draft>> {
-    let caller = Caller::default();
-    match ask_about_substitute(session, &caller, session.synced.review().retry(id, &caller))? {
-        Step::Sign(_) => plan_attempt(session, id, fee).map(Some),
-        Step::Report(_) | Step::Begin { .. } => Ok(None),
+    let plan = wallet.plan_retry(id, args.paying.fee.into())?;
+    if consent.dry_run {
+        return Ok(Report::preview(context, &wallet.sign(plan)?));
     }
-}
 
-/// Plans the next attempt of an order, within what its owner has agreed to.
-fn plan_attempt(session: &mut Session<'_>, id: OrderId, fee: &FeeOptions) -> Result<Draft> {
-    let max_fee = fee.max_fee.or(session.synced.book().order(id)?.max_fee());
-    let instruction = instruction_of(&session.online.wallet, &session.synced, id)?;
-    let order = UnpaidOrder::Existing { id, coins: CoinChoice::AsBefore };
-    let draft = select_coins(session, instruction, order, fee)?;
-
-    // The order's limit does not replace the usual ones: it was meant for the fees of that time.
-    if let Some(limit) = max_fee.filter(|limit| draft.payment.fee > *limit) {
-        return Err(WalletError::FeeAboveOrderLimit { order: id, fee: draft.payment.fee, limit }.into());
-    }
-    Ok(draft)
-}
-
-/// What the owner has said when they made this order.
-fn instruction_of(wallet: &Wallet, synced: &SyncedState, order: OrderId) -> Result<Instruction> {
-    let request = synced.review().request_of(synced.book().order(order)?);
-
-    let payee = |paid: &Recipient| Payee {
-        address: wallet.address_to(paid.to),
-        amount: paid.amount,
-        label: None,
-        requested: None,
-    };
-    let payees = request.terms.recipients.iter().map(payee).collect();
-
-    // If the wallet has forgotten the policy, the error names its address.
-    let from = request.options.from.map(|lock| match wallet.file.state().policies.get(&lock) {
-        Some(known) => known.name.clone(),
-        None => wallet.address_to(lock).to_string(),
-    });
-    Ok(Instruction { request, payees, from, coins: Vec::new() })
+    let sent = sign_and_send(context, &mut wallet, plan)?;
+    let report = Report::sent(context, &wallet, sent);
+    Ok(confirming::report(context, wallet, report, args.wait))
 }
 
 /// Prints an order of which only the outcome is left.
-fn report_finished(session: Session<'_>, order: OrderId, wait: WaitArgs) -> Printed {
-    let Session { context, online, synced, consent } = session;
+fn report_finished(context: &Context, wallet: LockedWallet, order: OrderId, wait: WaitArgs) -> Printed {
+    let LockedWallet { online, synced, consent, .. } = wallet;
     let synced = synced.unlock();
 
     // An older wallet file has the outcome only if the order had a purpose.
@@ -119,7 +79,7 @@ fn report_finished(session: Session<'_>, order: OrderId, wait: WaitArgs) -> Prin
 
     let report = json!({ "order": order, "finished": true });
     let failure = match outcome.or(archived.as_ref().map(|receipt| receipt.status)) {
-        Some(Status::Settled) if wait.wait.is_some() && !consent.dry_run => {
+        Some(Status::Settled) if wait.wait.is_some() && !consent.is_dry_run => {
             confirming::wait_for_finished(context, online, synced, order, archived.map(|receipt| receipt.txid), wait)
                 .err()
         }

@@ -9,42 +9,63 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::hash::{BlockHash, LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::Height;
+use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::ledger::{ChangeSet, OwnedCoin};
 use tally_wallet_core::orders::{
-    Answer, Circumstances, Command, Effect, Event, OrderId, Place, SendRequest, Sending, Signed, Stored, Terms,
+    Answer, Circumstances, Command, Effect, Event, Order, OrderId, Place, SendRequest, Sending, Signed, Stored, Terms,
     Transfers,
 };
 use tally_wallet_core::plan::Payment;
 use tally_wallet_core::policies::UnixTime;
 
-use super::LockedState;
+use super::{LockedState, SyncedState};
 use crate::events::{FileEvent, PaymentEvent};
 use crate::files::failpoint;
-use crate::payments::notes::inherit_notes;
+use crate::payments::notes::{NewLabels, inherit_notes};
 use crate::payments::{OnlineWallet, Result, WaitingError, Wallet, WalletError};
 use crate::sources::{Nodes, NodesError};
 
 /// Why nodes have not accepted transactions that the wallet sent again.
 pub type Refusals = BTreeMap<Txid, NodesError>;
 
-/// An attempt that its order has accepted, but that is only in memory. [`LockedState::store_attempt`] is its next step.
+/// What the wallet file keeps beside the transaction of a new attempt. [`Signed`] explains most fields.
 #[derive(Debug)]
-pub struct Outgoing {
-    pub order: OrderId,
-    pub txid: Txid,
-    effects: Vec<Effect>,
-    awaits_result: bool,
-    /// Other changes to the wallet file, such as a label, saved in the same write as the order.
-    pub notes: ChangeSet,
+pub struct AttemptRecord {
+    pub command: Command,
+    pub circumstances: Circumstances,
+    pub fee: Amount,
+    pub max_to: Option<LockHash>,
+    pub is_draft: bool,
+    /// See [`Stored::reward`].
+    pub reward: Option<(Height, BlockHash)>,
+    pub labels: NewLabels,
+}
+
+impl AttemptRecord {
+    pub fn new(command: Command) -> AttemptRecord {
+        AttemptRecord {
+            command,
+            circumstances: Circumstances::default(),
+            fee: Amount::ZERO,
+            max_to: None,
+            is_draft: false,
+            reward: None,
+            labels: NewLabels::default(),
+        }
+    }
+}
+
+/// The command for a transaction that pays only this wallet: its order has no recipients.
+pub(crate) fn transfer_command() -> Command {
+    Command::Broadcast { terms: Terms::default(), displaces: Vec::new() }
 }
 
 /// An attempt that the wallet file has. Only such an attempt can be [broadcast](LockedState::broadcast).
 #[derive(Debug)]
 #[must_use]
-pub struct StoredAttempt {
+pub(crate) struct StoredAttempt {
     pub order: OrderId,
     sending: Option<Sending>,
     /// Whether its command is `send` or `retry`, which stores the orders again once it has printed its result.
@@ -59,64 +80,101 @@ impl StoredAttempt {
 }
 
 impl LockedState {
-    /// Adds an attempt to the book in memory. `spent` has the coins of its inputs, as far as they are known.
-    pub fn prepare(
+    /// Asks the node for what an order must remember from its beginning. `spent` has the coins of the attempt's inputs, as
+    /// far as they are known.
+    pub(crate) fn prepare(
         &mut self,
         online: &mut OnlineWallet,
         spent: &[OwnedCoin],
-        mut signed: Signed,
-        mut circumstances: Circumstances,
-    ) -> Result<Outgoing> {
+        record: &mut AttemptRecord,
+    ) -> Result<()> {
         let OnlineWallet { wallet, nodes } = online;
-        let transaction = &signed.stored.transaction;
-        let txid = transaction.txid();
-        let mut notes = wallet.given_out_by(transaction);
-
         self.fetch_ancestors(wallet.ledger(), nodes, spent)?.add_to(&mut self.synced.book, &mut self.synced.view)?;
-        signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
+        record.reward = newest_reward(nodes, spent, self.snapshot.height)?;
 
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
-            &signed.command
+            &record.command
         {
-            circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
+            record.circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
         }
-
-        let awaits_result = matches!(signed.command, Command::Begin { .. } | Command::Retry { .. });
-        let added = self.synced.book.add_attempt(&self.synced.view, signed, &circumstances);
-        let effects = added.map_err(|error| self.with_reference(error))?;
-        let order = self.book.order_with(&txid).expect("the book has accepted the attempt");
-        notes.merge(inherit_notes(wallet, &self.book, order, txid));
-        Ok(Outgoing { order: order.id(), txid, effects, awaits_result, notes })
+        Ok(())
     }
 
-    /// [`Self::prepare`] for a transaction that was signed earlier or elsewhere.
+    /// Makes the record of a transaction that was signed earlier or elsewhere.
     pub fn prepare_finished(
         &mut self,
         online: &mut OnlineWallet,
         command: Command,
-        transaction: Transaction,
-    ) -> Result<Outgoing> {
+        transaction: &Transaction,
+    ) -> Result<AttemptRecord> {
         let inputs: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
         let spent = Vec::from_iter(self.snapshot.coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned());
 
-        let signed = Signed::new(command, transaction, UnixTime::now(), self.snapshot.height);
-        self.prepare(online, &spent, signed, Circumstances::default())
+        let mut record = AttemptRecord::new(command);
+        self.prepare(online, &spent, &mut record)?;
+        Ok(record)
     }
 
-    /// Writes an attempt to the wallet file.
-    pub fn store_attempt(&mut self, wallet: &mut Wallet, outgoing: Outgoing) -> Result<StoredAttempt> {
-        failpoint::hit("payment.decided");
-        self.store(wallet, &outgoing.notes).map_err(WalletError::NotWritten)?;
+    /// Shows `look` the state as it would be with this attempt, and the attempt's order. Fails if the orders forbid it.
+    pub fn try_out<T>(
+        &mut self,
+        record: &AttemptRecord,
+        transaction: &Transaction,
+        look: impl FnOnce(&SyncedState, &Order) -> T,
+    ) -> Result<T> {
+        let book = self.book.clone();
+        let seen = self.add_attempt(record, transaction).map(|_| look(self, self.order_of(transaction)));
+        self.synced.book = book;
+        seen
+    }
 
-        let sending = outgoing.effects.into_iter().find_map(|effect| match effect {
+    /// Adds an attempt to its order, and writes the wallet file.
+    pub(crate) fn store_attempt(
+        &mut self,
+        wallet: &mut Wallet,
+        record: &AttemptRecord,
+        transaction: &Transaction,
+    ) -> Result<StoredAttempt> {
+        let effects = self.add_attempt(record, transaction)?;
+        let txid = transaction.txid();
+        let order = self.order_of(transaction);
+
+        let mut notes = wallet.given_out_by(transaction);
+        notes.merge(inherit_notes(wallet, &self.book, order, txid));
+        notes.merge(record.labels.changes_for(txid));
+        let order = order.id();
+
+        failpoint::hit("payment.decided");
+        self.store(wallet, &notes).map_err(WalletError::NotWritten)?;
+
+        let sending = effects.into_iter().find_map(|effect| match effect {
             Effect::Send(sending) => Some(sending),
             Effect::Store | Effect::Tell(_) => None,
         });
-        Ok(StoredAttempt { order: outgoing.order, sending, awaits_result: outgoing.awaits_result })
+        let awaits_result = matches!(record.command, Command::Begin { .. } | Command::Retry { .. });
+        Ok(StoredAttempt { order, sending, awaits_result })
+    }
+
+    fn add_attempt(&mut self, record: &AttemptRecord, transaction: &Transaction) -> Result<Vec<Effect>> {
+        let signed = Signed {
+            command: record.command.clone(),
+            stored: Stored { transaction: transaction.clone(), reward: record.reward },
+            time: UnixTime::now(),
+            tip: self.snapshot.height,
+            fee: record.fee,
+            max_to: record.max_to,
+            is_draft: record.is_draft,
+        };
+        let added = self.synced.book.add_attempt(&self.synced.view, signed, &record.circumstances);
+        added.map_err(|error| self.with_reference(error))
+    }
+
+    fn order_of(&self, attempt: &Transaction) -> &Order {
+        self.book.order_with(&attempt.txid()).expect("the book has accepted the attempt")
     }
 
     /// Gives a stored attempt to a node, and stores the answer.
-    pub fn broadcast(&mut self, online: &mut OnlineWallet, attempt: StoredAttempt) -> Result<()> {
+    pub(crate) fn broadcast(&mut self, online: &mut OnlineWallet, attempt: StoredAttempt) -> Result<()> {
         let Some(sending) = attempt.sending else { return Ok(()) };
 
         let sent = self.send_stored(online, sending.txid);
@@ -128,14 +186,19 @@ impl LockedState {
     }
 
     /// Stores an attempt, then broadcasts it.
-    pub fn send_out(&mut self, online: &mut OnlineWallet, outgoing: Outgoing) -> Result<()> {
-        let stored = self.store_attempt(&mut online.wallet, outgoing)?;
+    pub fn send_out(
+        &mut self,
+        online: &mut OnlineWallet,
+        record: &AttemptRecord,
+        transaction: &Transaction,
+    ) -> Result<()> {
+        let stored = self.store_attempt(&mut online.wallet, record, transaction)?;
         self.broadcast(online, stored)
     }
 
     /// Sends payments of this wallet to itself, and stops at the first error. Calls `on_accepted` after each one that a
     /// node accepts.
-    pub fn send_transfers(
+    pub(crate) fn send_transfers(
         &mut self,
         online: &mut OnlineWallet,
         mut transfers: &[(Payment, Transaction)],
@@ -149,10 +212,9 @@ impl LockedState {
                 let effects = self.store_batch(online, &transfers[..count])?;
                 self.send_batch(online, effects, on_accepted)?;
             } else {
-                let command = Command::Broadcast { terms: Terms::default(), displaces: Vec::new() };
-                let signed = Signed::new(command, transaction.clone(), UnixTime::now(), self.snapshot.height);
-                let outgoing = self.prepare(online, &payment.spent, signed, Circumstances::default())?;
-                self.send_out(online, outgoing)?;
+                let mut record = AttemptRecord::new(transfer_command());
+                self.prepare(online, &payment.spent, &mut record)?;
+                self.send_out(online, &record, transaction)?;
                 on_accepted();
             }
             transfers = &transfers[count..];

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::Transaction;
 use tally_wallet_core::ledger::{ChangeSet, OldPayments};
-use tally_wallet_core::orders::{Answer, Book, Effect, Event, Order, OrderError, OrderId, Receipt, Terms};
+use tally_wallet_core::orders::{Answer, Book, Effect, Event, Order, OrderError, OrderId, OrderRef, Receipt, Terms};
 use tally_wallet_core::policies::UnixTime;
 
 use super::{SyncedState, observe};
@@ -59,6 +59,12 @@ impl LockedState {
             let _ = locked.record(wallet, Event::Listed(orders));
         }
         locked.unlock()
+    }
+
+    /// Call this once the owner has the result of a payment. Until then its order is in doubt, and an equal instruction
+    /// repeats it instead of paying again.
+    pub fn note_reported(&mut self, wallet: &mut Wallet, order: OrderId) -> Result<()> {
+        self.record(wallet, Event::ResultPrinted(order))
     }
 
     pub fn unlock(self) -> SyncedState {
@@ -137,8 +143,17 @@ impl LockedState {
     }
 }
 
+/// The owner has seen the txid, and has stopped waiting for it. Then a later fee bump ends the order's doubt.
+pub fn note_interrupted_wait(file: &mut WalletFile, order: OrderRef, patience: Duration) -> Result<(), FileError> {
+    change_stored_orders(file, patience, |book| {
+        if order.means(book.reference(order.id())) {
+            book.note_interrupted_wait(order.id());
+        }
+    })
+}
+
 /// Locks the wallet for one change that needs no view of the chain.
-pub fn change_stored_orders(
+fn change_stored_orders(
     file: &mut WalletFile,
     patience: Duration,
     change: impl FnOnce(&mut Book),

@@ -28,9 +28,10 @@ use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 
+pub use broadcast::AttemptRecord;
 pub(super) use broadcast::Refusals;
-pub use broadcast::{Outgoing, StoredAttempt};
-pub use locked::{LockedState, change_stored_orders, note_signature};
+pub(crate) use broadcast::{StoredAttempt, transfer_command};
+pub use locked::{LockedState, note_interrupted_wait, note_signature};
 pub(super) use observe::observe;
 
 /// A wallet's coins and orders, as of one sync. Its orders can only be read.

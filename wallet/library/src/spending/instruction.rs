@@ -1,0 +1,106 @@
+//! What the owner has said about a payment.
+
+use tally_primitives::address::Address;
+use tally_primitives::params::Params;
+use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::{Amount, FeeRate};
+use tally_wallet_core::ledger::{Label, saturating_sum, sum};
+use tally_wallet_core::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
+use tally_wallet_core::plan::FeeLimit;
+use tally_wallet_core::policies::PolicyUseError;
+
+use super::LockedWallet;
+use crate::payments::pricing::FeeChoice;
+use crate::payments::{Funds, OnlineWallet, Result};
+
+#[derive(Debug, Default)]
+pub struct Instruction {
+    pub payees: Vec<Payee>,
+    /// An idempotency key: the wallet pays each purpose at most once.
+    pub purpose: Option<Label>,
+    pub intent: Intent,
+    pub memo: String,
+    pub label: Option<Label>,
+    /// The name of the policy that pays; `None` for the wallet's own coins.
+    pub from: Option<String>,
+    /// The coins to spend. If there are none, the wallet selects them.
+    pub coins: Vec<OutPoint>,
+    pub fee: FeeRequest,
+}
+
+#[derive(Debug)]
+pub struct Payee {
+    pub address: Address,
+    pub amount: SendAmount,
+    pub label: Option<Label>,
+    /// The amount in the recipient's link.
+    pub requested: Option<Amount>,
+}
+
+impl Payee {
+    pub fn new(address: Address, amount: SendAmount) -> Payee {
+        Payee { address, amount, label: None, requested: None }
+    }
+}
+
+/// What is left open is the wallet's choice.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FeeRequest {
+    pub rate: Option<FeeRate>,
+    /// Without a `rate`: the number of blocks for the node's estimate.
+    pub confirm_within: Option<u32>,
+    pub max_fee: Option<Amount>,
+}
+
+impl FeeRequest {
+    pub(super) fn choice(self, default_blocks: u32) -> FeeChoice {
+        match self.rate {
+            Some(rate) => FeeChoice::Rate(rate),
+            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
+        }
+    }
+
+    pub(super) fn limit(self) -> FeeLimit {
+        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
+    }
+}
+
+impl Instruction {
+    /// A plain payment to one recipient.
+    pub fn to(address: Address, amount: Amount) -> Instruction {
+        Instruction { payees: vec![Payee::new(address, SendAmount::Exactly(amount))], ..Instruction::default() }
+    }
+
+    /// Who gets how much.
+    pub fn terms(&self, params: &Params) -> Terms {
+        let recipients = self.payees.iter().map(|payee| Recipient { to: payee.address.lock, amount: payee.amount });
+        Terms::new(recipients.collect(), &params.address_prefix)
+    }
+
+    /// The part that an order keeps.
+    pub(super) fn to_request(&self, locked: &mut LockedWallet) -> Result<SendRequest> {
+        let OnlineWallet { wallet, nodes } = &mut locked.online;
+        let terms = self.terms(&wallet.params);
+
+        let policy = match &self.from {
+            Some(name) => {
+                Some(&wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() })?.policy)
+            }
+            None => None,
+        };
+        let from = policy.map(|policy| policy.hash());
+        let mut options = Options { memo: self.memo.clone(), label: self.label.clone(), from, balances: None };
+
+        // `max` is another payment once more money has come.
+        if terms.max_to().is_some() {
+            let Funds { coins, withheld, .. } = match policy {
+                Some(policy) => Funds::of_policy(wallet, &locked.synced, nodes, policy, &[])?,
+                None => Funds::of_wallet(wallet, &locked.synced.snapshot),
+            };
+            let before = saturating_sum([sum(&coins), withheld.waiting()]);
+            options.balances = Some(Balances { before, after: before });
+        }
+
+        Ok(SendRequest { terms, purpose: self.purpose.clone(), options, intent: self.intent })
+    }
+}

@@ -1,0 +1,45 @@
+//! How the wallet pays. Each step is a method of [`LockedWallet`], and takes the result of the step before:
+//!
+//! | step | returns | file |
+//! |---|---|---|
+//! | `find_order` | an [`UnpaidOrder`], unless the [`Instruction`] is paid already | `find_order.rs` |
+//! | `plan` | a [`Plan`]: the coins, the outputs and the fee | `select_coins.rs` |
+//! | `sign` | a [`SignedPayment`], which is only in memory | `sending.rs` |
+//! | `approve` | an [`ApprovedPayment`], after the caller has asked the owner | `sending.rs` |
+//! | `store` | a [`StoredPayment`], which the wallet file has | `sending.rs` |
+//! | `broadcast` | a [`SentPayment`] | `sending.rs` |
+//!
+//! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
+//! node may have is in the wallet file, and the next `find_order` finds it there.
+//!
+//! Fee bumps and transfers are other ways to make a [`Plan`]. Each module imports only from those before it in this table.
+//!
+//! | modules | what |
+//! |---|---|
+//! | `locked_wallet` | [`LockedWallet`] |
+//! | `instruction` | what the owner asks for |
+//! | `warnings` | what a transaction may do against its owner's intention |
+//! | `plan` | [`Plan`], and its comparison with the other orders |
+//! | `find_order`, `labels`, `select_coins`, `sending` | the steps |
+//! | `fee_bumping` | plans that replace a payment (RBF) or speed it up (CPFP) |
+//! | `transfers` | plans that pay this wallet itself: a sweep, or a merge of small coins |
+
+mod fee_bumping;
+mod find_order;
+mod instruction;
+mod labels;
+mod locked_wallet;
+mod plan;
+mod select_coins;
+mod sending;
+mod transfers;
+mod warnings;
+
+pub use fee_bumping::{CancelStep, Original, RemakeOutcome, Withdrawal};
+pub use find_order::{FoundOrder, Question, UnpaidOrder};
+pub use instruction::{FeeRequest, Instruction, Payee};
+pub use locked_wallet::{Consent, LockedWallet};
+pub use plan::{EarlierPayment, PaymentDetails, Plan, PlanKind, Remake};
+pub use sending::{ApprovedPayment, SentPayment, SignedPayment, StoredPayment};
+pub use transfers::{Holding, HoldingReason, SweepSource, TransferPlans};
+pub use warnings::{NewTransaction, Warning};

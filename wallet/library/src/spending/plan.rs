@@ -1,0 +1,225 @@
+//! A transaction that is decided, but not signed yet.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use tally_primitives::address::Address;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::units::{Amount, FeeRate};
+use tally_wallet_core::ledger::OwnedCoin;
+use tally_wallet_core::orders::{Command, OrderId};
+use tally_wallet_core::plan::{OtherKeys, Payment, Signer};
+use tally_wallet_core::policies::UnixTime;
+
+use super::{LockedWallet, NewTransaction, Payee, Warning};
+use crate::payments::pricing::{Price, PricedPayment};
+use crate::payments::removal::{Removal, Removed, replaced_by};
+use crate::payments::{AttemptRecord, Result, Wallet, WithheldSum, transfer_command};
+
+/// The next attempt of an order, with all that its owner should know before they agree.
+pub struct Plan {
+    pub kind: PlanKind,
+    /// The coins, the outputs and the fee.
+    pub payment: Payment,
+    pub price: Price,
+    /// The unconfirmed transactions that disappear because of it.
+    pub removal: Removal,
+    /// Those of them that the wallet then makes again, parents first.
+    pub remakes: Vec<Remake>,
+    pub warnings: Vec<Warning>,
+    pub(super) signers: Signers,
+    pub(super) record: AttemptRecord,
+}
+
+pub enum PlanKind {
+    Payment(PaymentDetails),
+    /// Replaces a transaction that pays `old_rate`. The recipients are in the order of the amounts.
+    Bump {
+        original: Txid,
+        old_rate: FeeRate,
+        recipients: Vec<Address>,
+    },
+    /// Replaces a transaction, and pays its coins back. The `added` coins only pay the fee.
+    Cancellation {
+        original: Txid,
+        is_back_to_policy: bool,
+        added: Vec<OwnedCoin>,
+    },
+    /// Pays the fee for its parent too. If the node lacks the parent, this sends it, and so pays its order.
+    SpeedUp {
+        parent: Txid,
+        old_rate: FeeRate,
+        unsent_order: Option<OrderId>,
+        added: Vec<OwnedCoin>,
+    },
+    /// A part of a sweep or of a merge.
+    Transfer,
+}
+
+pub struct PaymentDetails {
+    /// In the order of the amounts.
+    pub payees: Vec<Payee>,
+    /// The name and the text of the policy that pays.
+    pub policy: Option<String>,
+    /// Whether the change goes to this wallet, because it would have to wait again under that policy.
+    pub change_leaves_policy: bool,
+    /// The amounts to the wallet's own addresses.
+    pub to_self: Amount,
+    /// What a payment of everything (`max`) leaves in the wallet.
+    pub left: Option<Vec<WithheldSum>>,
+    pub earlier: Option<EarlierPayment>,
+    /// When the recipients were paid before, unless there is an `earlier` payment.
+    pub paid_before: BTreeMap<LockHash, UnixTime>,
+}
+
+/// A transaction that cannot confirm together with the new one.
+#[derive(Clone, Copy)]
+pub enum EarlierPayment {
+    /// It pays the same.
+    Repeated(Txid),
+    /// It is cancelled, and pays one of the recipients.
+    Corrected(Txid),
+}
+
+/// A removed payment that the wallet makes again.
+#[derive(Clone, Copy)]
+pub struct Remake {
+    pub order: OrderId,
+    pub removed: Removed,
+    /// That of the removed transaction.
+    pub(super) rate: FeeRate,
+    /// Whether another process waits for the order. Then only the result of that process ends its doubt.
+    pub is_awaited: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Signers {
+    /// `None` for the wallet's own coins.
+    pub keys: Option<Rc<dyn Signer>>,
+    /// The conditions of a policy that others must meet.
+    pub missing: Option<String>,
+}
+
+impl Signers {
+    pub fn new(keys: Option<OtherKeys>, missing: Option<String>) -> Signers {
+        Signers { keys: keys.map(|keys| Rc::new(keys) as Rc<dyn Signer>), missing }
+    }
+}
+
+impl Plan {
+    pub(super) fn new(kind: PlanKind, priced: PricedPayment, signers: Signers, command: Command) -> Plan {
+        let PricedPayment { payment, price } = priced;
+        let record = AttemptRecord { fee: payment.fee, max_to: payment.max_to, ..AttemptRecord::new(command) };
+
+        Plan {
+            kind,
+            payment,
+            price,
+            removal: Removal::default(),
+            remakes: Vec::new(),
+            warnings: Vec::new(),
+            signers,
+            record,
+        }
+    }
+
+    pub(super) fn transfer(priced: PricedPayment, signers: Signers) -> Plan {
+        Plan::new(PlanKind::Transfer, priced, signers, transfer_command())
+    }
+
+    /// Whether the transaction stays unsigned, because this wallet only watches, or because others must sign too.
+    pub fn is_draft(&self) -> bool {
+        self.record.is_draft
+    }
+
+    /// The conditions of its policy that others must meet.
+    pub fn missing(&self) -> Option<&str> {
+        self.signers.missing.as_deref()
+    }
+
+    /// The transaction that a fee bump or a cancellation replaces.
+    pub fn replaces(&self) -> Option<Txid> {
+        match self.kind {
+            PlanKind::Bump { original, .. } | PlanKind::Cancellation { original, .. } => Some(original),
+            PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer => None,
+        }
+    }
+
+    /// The transaction that it replaces, speeds up or repeats. The plan is of no use once a block has that one.
+    pub(super) fn earlier(&self) -> Option<Txid> {
+        match &self.kind {
+            PlanKind::Payment(details) => {
+                details.earlier.map(|(EarlierPayment::Repeated(txid) | EarlierPayment::Corrected(txid))| txid)
+            }
+            PlanKind::SpeedUp { parent, .. } => Some(*parent),
+            _ => self.replaces(),
+        }
+    }
+
+    pub(super) fn signer<'a>(&'a self, wallet: &'a Wallet) -> &'a dyn Signer {
+        self.signers.keys.as_deref().unwrap_or(&wallet.account)
+    }
+
+    pub(super) fn unsigned(&self, wallet: &Wallet) -> Result<Transaction> {
+        Ok(self.payment.unsigned(self.signer(wallet))?)
+    }
+
+    /// Whether the wallet makes this removed transaction again.
+    pub fn makes_again(&self, txid: Txid) -> bool {
+        self.remakes.iter().any(|remake| remake.removed.txid == txid)
+    }
+}
+
+impl LockedWallet {
+    /// The last step of planning: finds out what the transaction does to the wallet's orders. Fails if they forbid it.
+    pub(super) fn compare_with_orders(&mut self, mut plan: Plan) -> Result<Plan> {
+        let transaction = plan.unsigned(&self.online.wallet)?;
+        let coins: BTreeSet<OutPoint> = plan.payment.spent.iter().map(|coin| coin.outpoint).collect();
+        plan.record.is_draft = !self.online.wallet.account.can_sign() || plan.missing().is_some();
+        plan.warnings.extend(plan.price.held_back(&plan.payment, &mut self.online.nodes).map(Warning::HeldBack));
+
+        let replaced = plan.replaces().map_or_else(|| replaced_by(&self.synced, &coins), |original| vec![original]);
+        plan.removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
+        plan.remakes = self.find_remakes(&plan);
+        plan.record.circumstances.to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
+
+        self.synced.prepare(&mut self.online, &plan.payment.spent, &mut plan.record)?;
+
+        let warnings = self.synced.try_out(&plan.record, &transaction, |synced, order| {
+            let mut warnings = Warning::of_removal(synced, &plan.removal, &replaced, |txid| plan.makes_again(txid));
+
+            if matches!(plan.kind, PlanKind::Payment(_)) {
+                let coins = Vec::from_iter(coins);
+                let new = NewTransaction { order: Some(order.id()), terms: order.terms(), coins: &coins };
+                warnings.extend(new.repeated_addresses(&self.online.wallet));
+                warnings.extend(new.cancelled_orders(synced));
+                warnings.extend(new.drafts_with_its_coins(synced, &plan.removal.payments()));
+            }
+            warnings
+        })?;
+        plan.warnings.extend(warnings);
+        Ok(plan)
+    }
+
+    /// Only a replacement that is really sent makes removed payments again. See
+    /// [`Review::order_to_pay_again`](tally_wallet_core::orders::Review::order_to_pay_again).
+    fn find_remakes(&self, plan: &Plan) -> Vec<Remake> {
+        let (Command::Bump(replaced) | Command::Cancel(replaced)) = plan.record.command else { return Vec::new() };
+        if plan.is_draft() || self.consent.is_dry_run {
+            return Vec::new();
+        }
+
+        let book = self.synced.book();
+        let review = self.synced.review();
+        let doubts = self.doubts_in(book);
+
+        let remakes = plan.removal.transactions.iter().rev().filter_map(|removed| {
+            let order = review.order_to_pay_again(&removed.txid, replaced, &doubts)?;
+            let size = book.graph().get(&removed.txid)?.encoded_size();
+            let rate = FeeRate::of(order.attempt(&removed.txid)?.fee, size);
+            Some(Remake { order: order.id(), removed: *removed, rate, is_awaited: book.doubts().contains(&order.id()) })
+        });
+        remakes.collect()
+    }
+}

@@ -1,0 +1,268 @@
+//! Step 2 of a payment: `select_coins` has its steps. The algorithm is in [`tally_wallet_core::selection`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::OutPoint;
+use tally_primitives::units::Amount;
+use tally_wallet_core::ledger::{CoinError, OwnedCoin, Snapshot, saturating_sum, sum};
+use tally_wallet_core::orders::{
+    Agreement, Circumstances, CoinChoice, Command, Intent, OrderId, OrderRef, SendRequest,
+};
+use tally_wallet_core::plan::{Parents, Payment, Request};
+
+use super::plan::Signers;
+use super::{
+    EarlierPayment, FeeRequest, Instruction, LockedWallet, Payee, PaymentDetails, Plan, PlanKind, UnpaidOrder,
+};
+use crate::payments::planner::{Conflicts, Planner};
+use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
+use crate::payments::{
+    OnlineWallet, Result, SpendableCoins, SyncedState, Wallet, WalletError, WithheldReason, WithheldSum, history,
+    why_not_spendable,
+};
+
+const NOT_THERE: &str = "it is not under this policy, or still locked (see `wallet policy coins`)";
+
+impl LockedWallet {
+    /// Plans the next transaction of an order.
+    pub fn plan(&mut self, instruction: Instruction, order: UnpaidOrder) -> Result<Plan> {
+        let mut request = instruction.to_request(self)?;
+        let mut choice = if instruction.coins.is_empty() { CoinChoice::ByWallet } else { CoinChoice::ByOwner };
+
+        match order {
+            UnpaidOrder::New { .. } => {}
+            UnpaidOrder::Second => request.intent = Intent::Again,
+            UnpaidOrder::Existing(id) => {
+                let book = self.synced.book();
+                if !book.is_new_agreement(book.order(id)?, &request, &instruction.coins) {
+                    choice = CoinChoice::AsBefore;
+                }
+            }
+        }
+        self.select_coins(instruction, request, order, choice)
+    }
+
+    /// Plans another attempt of an order, within what its owner has agreed to when they made it.
+    pub fn plan_retry(&mut self, id: OrderId, fee: FeeRequest) -> Result<Plan> {
+        let order = self.synced.book().order(id)?;
+        let max_fee = fee.max_fee.or(order.max_fee());
+        let request = self.synced.review().request_of(order);
+
+        let instruction = instruction_of(&self.online.wallet, &request, fee);
+        let plan = self.select_coins(instruction, request, UnpaidOrder::Existing(id), CoinChoice::AsBefore)?;
+
+        // The order's limit does not replace the usual ones: it was meant for the fees of that time.
+        match max_fee.filter(|limit| plan.payment.fee > *limit) {
+            Some(limit) => Err(WalletError::FeeAboveOrderLimit { order: id, fee: plan.payment.fee, limit }),
+            None => Ok(plan),
+        }
+    }
+
+    fn select_coins(
+        &mut self,
+        instruction: Instruction,
+        request: SendRequest,
+        order: UnpaidOrder,
+        choice: CoinChoice,
+    ) -> Result<Plan> {
+        let LockedWallet { synced, online, consent, .. } = self;
+
+        // 1. Find the earlier attempts, if there are any. The new transaction must conflict with them, so that only one can
+        // confirm.
+        let earlier = EarlierAttempts::find(synced, order, choice, &request)?;
+
+        // 2. Ask the node for a fee rate, unless the owner has named one.
+        let mut pricing = Pricing::ask(instruction.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
+        if consent.is_given {
+            pricing.exclude_strangers(synced);
+        }
+
+        // 3. List the coins that the wallet may spend: its own, or those of a policy.
+        let OnlineWallet { wallet, nodes } = online;
+        let mut spendable = match &instruction.from {
+            Some(name) => SpendableCoins::of_policy(wallet, synced, nodes, name, &earlier.payments)?,
+            None => SpendableCoins::of_wallet(wallet, &synced.snapshot)?,
+        };
+
+        // 4. Choose coins that cover the amounts and the fee. The rest returns as change.
+        let priced = self.choose_coins(&instruction, &request, &earlier, &mut spendable, pricing)?;
+
+        // 5. Note what the owner should know, and what the wallet file keeps beside the transaction.
+        let max_fee = instruction.fee.max_fee;
+        let labels = self.labels_of(&request, &instruction.payees, &priced.payment);
+        let command = command_for(order, request, &priced.payment);
+        let details = self.describe(instruction, &priced.payment, &earlier, &spendable);
+        let signers = Signers::new(spendable.signer, spendable.missing);
+
+        let mut plan = Plan::new(PlanKind::Payment(details), priced, signers, command);
+        plan.record.circumstances = Circumstances { coins: choice, max_fee, ..Circumstances::default() };
+        plan.record.labels = labels;
+        self.compare_with_orders(plan)
+    }
+
+    fn choose_coins(
+        &mut self,
+        instruction: &Instruction,
+        request: &SendRequest,
+        earlier: &EarlierAttempts,
+        spendable: &mut SpendableCoins,
+        pricing: Pricing,
+    ) -> Result<PricedPayment> {
+        let OnlineWallet { wallet, nodes } = &mut self.online;
+        let synced = &self.synced;
+
+        let earlier_change = earlier.repeated.and_then(|txid| change_of_draft(wallet, synced, &txid));
+        let target = Request {
+            recipients: request.terms.recipients.clone(),
+            rate: pricing.usual().rate,
+            memo: request.options.memo.clone().into_bytes(),
+            change_to: earlier_change.unwrap_or(spendable.change_to),
+            limit: instruction.fee.limit(),
+            must_spend: match earlier.agreed {
+                Some(_) => Vec::new(),
+                None => take_named(wallet, &synced.snapshot, spendable, &instruction.coins)?,
+            },
+            input_size: spendable.input_size,
+            parents: Parents::default(),
+        };
+
+        let mut planner = Planner { synced, ledger: wallet.ledger(), nodes, pricing };
+        let planned = match &earlier.agreed {
+            Some(agreed) => planner.plan_within(agreed.order, &agreed.agreement, target, &spendable.coins),
+            None => planner.plan_conflicting(&earlier.conflicts, target, &spendable.coins),
+        };
+        planned.map_err(|error| error.with_withheld(spendable.withheld))
+    }
+
+    fn describe(
+        &self,
+        instruction: Instruction,
+        payment: &Payment,
+        earlier: &EarlierAttempts,
+        spendable: &SpendableCoins,
+    ) -> PaymentDetails {
+        let wallet = &self.online.wallet;
+        let left = left_by_max(payment, &instruction, earlier, spendable);
+        let payees = instruction.payees;
+        let own = payees.iter().zip(&payment.amounts).filter(|(payee, _)| wallet.is_mine(&payee.address.lock));
+
+        let corrected = earlier.payments.last().copied().map(EarlierPayment::Corrected);
+        let earlier = earlier.repeated.map(EarlierPayment::Repeated).or(corrected);
+        let locks = Vec::from_iter(payees.iter().map(|payee| payee.address.lock));
+
+        PaymentDetails {
+            policy: spendable.title.clone(),
+            change_leaves_policy: payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change(),
+            to_self: saturating_sum(own.map(|(_, amount)| *amount)),
+            left,
+            earlier,
+            paid_before: match earlier {
+                Some(_) => BTreeMap::new(),
+                None => history::paid_before(wallet, &self.synced, &locks),
+            },
+            payees,
+        }
+    }
+}
+
+/// What earlier transactions demand of the next one. A first attempt has none of this.
+struct EarlierAttempts {
+    conflicts: Conflicts,
+    /// The payments of those orders.
+    payments: Vec<Txid>,
+    /// The one of them that pays the same, and is made again.
+    repeated: Option<Txid>,
+    agreed: Option<AgreedCoins>,
+}
+
+/// The only coins that an order may spend.
+struct AgreedCoins {
+    order: OrderRef,
+    agreement: Agreement,
+}
+
+impl EarlierAttempts {
+    fn find(synced: &SyncedState, order: UnpaidOrder, choice: CoinChoice, request: &SendRequest) -> Result<Self> {
+        let own = if let UnpaidOrder::Existing(id) = order { Some(id) } else { None };
+        let conflicts = Conflicts::of(synced, request, own);
+        let payments = synced.payments_of(&conflicts.orders());
+
+        let earlier = if let UnpaidOrder::New { conflicts_with } = order { conflicts_with } else { own };
+        let earlier = earlier.map(|id| synced.book().order(id)).transpose()?;
+        let repeated = earlier.and_then(|earlier| earlier.payments().next_back()).map(|attempt| attempt.txid);
+        let agreed = earlier.filter(|_| choice == CoinChoice::AsBefore).and_then(|earlier| {
+            Some(AgreedCoins { order: earlier.reference(), agreement: synced.book().agreement(earlier)? })
+        });
+        Ok(EarlierAttempts { conflicts, payments, repeated, agreed })
+    }
+}
+
+/// The recipients and the policy of an earlier order, as its owner has named them.
+fn instruction_of(wallet: &Wallet, request: &SendRequest, fee: FeeRequest) -> Instruction {
+    let payees = request.terms.recipients.iter().map(|paid| Payee::new(wallet.address_to(paid.to), paid.amount));
+
+    // If the wallet has forgotten the policy, the error names its address.
+    let from = request.options.from.map(|lock| match wallet.file.state().policies.get(&lock) {
+        Some(known) => known.name.clone(),
+        None => wallet.address_to(lock).to_string(),
+    });
+    Instruction { payees: payees.collect(), from, fee, ..Instruction::default() }
+}
+
+fn command_for(order: UnpaidOrder, mut request: SendRequest, payment: &Payment) -> Command {
+    // With this, a repeated `max` can tell whether more money has come.
+    if let Some(balances) = &mut request.options.balances {
+        balances.after = balances.before.checked_sub(sum(&payment.spent)).unwrap_or_default();
+    }
+
+    match order {
+        UnpaidOrder::New { conflicts_with } => Command::Begin { wish: request, conflicts_with },
+        UnpaidOrder::Second => Command::Begin { wish: request, conflicts_with: None },
+        UnpaidOrder::Existing(order) => Command::Retry { order, wish: request },
+    }
+}
+
+/// The coins that the owner has named. If there are any, no other coin remains spendable.
+fn take_named(
+    wallet: &Wallet,
+    snapshot: &Snapshot,
+    spendable: &mut SpendableCoins,
+    named: &[OutPoint],
+) -> Result<Vec<OwnedCoin>> {
+    let named = Vec::from_iter(named.iter().copied().collect::<BTreeSet<OutPoint>>());
+    let coins = spendable.named_coins(&named, |outpoint| match &spendable.signer {
+        None => why_not_spendable(wallet, snapshot, outpoint),
+        Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
+    })?;
+
+    if !named.is_empty() {
+        spendable.coins.clear();
+        spendable.withheld = Default::default();
+    }
+    Ok(coins)
+}
+
+/// The change address of an unsigned attempt. With it, the command prints the same transaction again.
+fn change_of_draft(wallet: &Wallet, synced: &SyncedState, txid: &Txid) -> Option<LockHash> {
+    synced.book().attempts().find(|attempt| attempt.txid == *txid && attempt.is_draft())?;
+    synced.book().graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
+}
+
+/// What a payment of everything (`max`) leaves behind, and why. The owner should know that before they delete the
+/// wallet. `None` for other payments, and if the owner has named the coins.
+fn left_by_max(
+    payment: &Payment,
+    instruction: &Instruction,
+    earlier: &EarlierAttempts,
+    spendable: &SpendableCoins,
+) -> Option<Vec<WithheldSum>> {
+    if payment.max_to.is_none() || !instruction.coins.is_empty() {
+        return None;
+    }
+
+    let reason = if earlier.agreed.is_some() { WithheldReason::NotInOrder } else { WithheldReason::NotWorthFee };
+    let unspent = sum(&spendable.coins).checked_sub(sum(&payment.spent)).filter(|amount| *amount > Amount::ZERO);
+    let unspent = unspent.map(|amount| WithheldSum { amount, reason });
+    Some(spendable.withheld.sums().chain(unspent).collect())
+}
