@@ -1,5 +1,6 @@
 //! The real program against an imitated node: what it prints, what it sends, and how it fails.
 
+mod ancestors;
 mod bad_input;
 mod changes;
 mod crashes;

@@ -29,6 +29,8 @@ pub struct Ledger {
     pub refuses: Option<RpcError>,
     /// Closes the connection instead of answering calls of this method. A transaction is accepted all the same.
     pub hangs_up: Option<&'static str>,
+    /// Answers `getrawtransaction` for this transaction with an error.
+    pub withholds: Option<(Txid, RpcError)>,
     /// Changes the answers to `getmempoolentry`. It gets the number of that call in `calls`, from 1.
     pub edit_entry: fn(usize, Answer) -> Answer,
     /// New blocks: one appears after each question about coins.
@@ -68,6 +70,7 @@ impl MockNode {
             estimate: None,
             refuses: None,
             hangs_up: None,
+            withholds: None,
             edit_entry: |_, answer| answer,
             coming: 0,
             calls: Vec::new(),

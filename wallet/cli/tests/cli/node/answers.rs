@@ -137,6 +137,10 @@ impl Ledger {
     /// The transaction as hex, or with verbosity 2 as `wallet transaction` reads it.
     fn raw_transaction(&self, params: &[Value]) -> Result<Value, RpcError> {
         let txid: Txid = serde_json::from_value(params[0].clone()).unwrap();
+        if let Some((_, error)) = self.withholds.as_ref().filter(|(withheld, _)| *withheld == txid) {
+            return Err(error.clone());
+        }
+
         let found = self.mempool.get(&txid).or_else(|| self.chain.get(&txid));
         let transaction = found.ok_or_else(|| RpcError::not_found("no such transaction"))?;
         if params[1] == 0 {

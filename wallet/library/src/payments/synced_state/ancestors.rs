@@ -3,16 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use tally_primitives::hash::Txid;
+use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
+use tally_rpc::error::MISC_ERROR;
 use tally_wallet_core::ledger::{Ledger, OwnedCoin};
 use tally_wallet_core::orders::{Book, Event, Place, Stored, View};
 
 use super::SyncedState;
 use super::merges::forgotten_merges;
 use crate::payments::Result;
-use crate::payments::lookup::{MAX_READ, fetch};
-use crate::sources::{Nodes, NodesError};
+use crate::payments::lookup::MAX_READ;
+use crate::sources::{Nodes, NodesError, known};
 
 /// An attempt adds ancestors of about this many bytes to the wallet file. If a conflict lies beyond them, only `abandon` ends the order.
 /// It also adds at most `MAX_READ` (200) of them.
@@ -34,66 +36,137 @@ impl Ancestors {
 
 impl SyncedState {
     /// The ancestors that are not final, and that the book lacks: first the wallet's own, then the nearest of the others.
-    /// Light mode knows only its own.
+    ///
+    /// It leaves out those that [the node lacks](unless_missing). Any other failure stops the command before it stores
+    /// its attempt, because the wallet searches only then, and the owner can safely repeat the command.
     pub(in crate::payments) fn fetch_ancestors(
         &self,
         ledger: &Ledger,
         nodes: &mut Nodes,
         coins: &[OwnedCoin],
     ) -> Result<Ancestors> {
-        let tip = self.snapshot.height;
-        let records = self.snapshot.waiting.iter().map(|record| (record.txid, record.height));
-        let mut own: BTreeMap<Txid, Option<Height>> =
-            records.chain(coins.iter().map(|coin| (coin.outpoint.txid, coin.height))).collect();
-
-        let mut open: VecDeque<Txid> =
-            coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect();
-        let merges: BTreeSet<Txid> = forgotten_merges(&self.book).collect();
-        let mut seen = BTreeSet::new();
-        let mut ancestors = Ancestors::default();
-        let mut rewards = BTreeMap::new();
-        let mut bytes = 0;
-        let is_final = |height: &Option<Height>| Place::at(*height, tip) == Place::Final;
-
-        while let Some(txid) = open.pop_front() {
-            // A merge that the book has forgotten comes back in any case: the payment waits for it.
-            if (seen.len() >= MAX_READ || bytes >= MAX_BYTES) && !merges.contains(&txid) {
-                continue;
-            }
-            if self.book.graph().contains(&txid) || own.get(&txid).is_some_and(is_final) || !seen.insert(txid) {
-                continue;
-            }
-            let height = match own.get(&txid).copied().map_or_else(|| height_of(nodes, &txid, tip), Ok) {
-                Ok(height) if !is_final(&height) => height,
-                Err(error) if error.is_unreachable() => break,
-                _ => continue,
-            };
-            let Ok(found) = fetch(nodes, &txid) else { break };
-            let Some(transaction) = found else { continue };
-
-            if let Some(height) = height.filter(|_| transaction.is_coinbase()) {
-                rewards.extend(nodes.block_hash(height)?.map(|block| (txid, (height, block))));
-                continue;
-            }
-            let parents = transaction.inputs.iter().map(|input| input.outpoint.txid).collect();
-            own.extend(ledger.find(&parents).iter().map(|record| (record.txid, record.height)));
-            for parent in transaction.inputs.iter().map(|input| input.outpoint.txid) {
-                if own.contains_key(&parent) { open.push_front(parent) } else { open.push_back(parent) }
-            }
-            bytes += transaction.encoded_size();
-            ancestors.places.insert(txid, Place::at(height, tip));
-            ancestors.transactions.push(transaction.into());
+        let mut search = Search::new(self, ledger, coins);
+        while let Some(txid) = search.next_txid() {
+            search.visit(nodes, txid)?;
         }
-
-        for Stored { transaction, reward } in &mut ancestors.transactions {
-            *reward = transaction.inputs.iter().filter_map(|input| rewards.get(&input.outpoint.txid)).max().copied();
-        }
-        Ok(ancestors)
+        Ok(search.finish())
     }
 }
 
-/// `None` in the mempool.
-fn height_of(nodes: &mut Nodes, txid: &Txid, tip: Height) -> Result<Option<Height>, NodesError> {
-    let Some(place) = nodes.describe(txid)?.place else { return Ok(None) };
-    Ok(tip.next().checked_sub_blocks(place.confirmations))
+/// A walk from coins to their ancestors. It does not go beyond final transactions, rewards, and those of the book.
+struct Search<'a> {
+    book: &'a Book,
+    ledger: &'a Ledger,
+    tip: Height,
+    forgotten_merges: BTreeSet<Txid>,
+    /// The heights of the wallet's own transactions, for which no node must be asked. `None` in the mempool.
+    own_heights: BTreeMap<Txid, Option<Height>>,
+    queue: VecDeque<Txid>,
+    visited: BTreeSet<Txid>,
+    /// The blocks of the coinbase transactions that it has met.
+    rewards: BTreeMap<Txid, (Height, BlockHash)>,
+    found: Ancestors,
+    found_bytes: usize,
+}
+
+impl<'a> Search<'a> {
+    fn new(synced: &'a SyncedState, ledger: &'a Ledger, coins: &[OwnedCoin]) -> Search<'a> {
+        let waiting = synced.snapshot.waiting.iter().map(|record| (record.txid, record.height));
+        let parents = coins.iter().map(|coin| (coin.outpoint.txid, coin.height));
+
+        Search {
+            book: &synced.book,
+            ledger,
+            tip: synced.snapshot.height,
+            forgotten_merges: forgotten_merges(&synced.book).collect(),
+            own_heights: waiting.chain(parents).collect(),
+            queue: coins.iter().filter(|coin| !coin.coinbase).map(|coin| coin.outpoint.txid).collect(),
+            visited: BTreeSet::new(),
+            rewards: BTreeMap::new(),
+            found: Ancestors::default(),
+            found_bytes: 0,
+        }
+    }
+
+    fn next_txid(&mut self) -> Option<Txid> {
+        while let Some(txid) = self.queue.pop_front() {
+            if self.has_room_for(&txid) && self.needs(&txid) && self.visited.insert(txid) {
+                return Some(txid);
+            }
+        }
+        None
+    }
+
+    /// A merge that the book has forgotten comes back in any case: the payment waits for it.
+    fn has_room_for(&self, txid: &Txid) -> bool {
+        (self.visited.len() < MAX_READ && self.found_bytes < MAX_BYTES) || self.forgotten_merges.contains(txid)
+    }
+
+    /// As far as the wallet can tell without a node.
+    fn needs(&self, txid: &Txid) -> bool {
+        !self.book.graph().contains(txid) && !self.own_heights.get(txid).is_some_and(|height| self.is_final(*height))
+    }
+
+    fn is_final(&self, height: Option<Height>) -> bool {
+        Place::at(height, self.tip) == Place::Final
+    }
+
+    fn visit(&mut self, nodes: &mut Nodes, txid: Txid) -> Result<(), NodesError> {
+        let height = unless_missing(self.height_of(nodes, &txid))?;
+        let Some(height) = height.filter(|height| !self.is_final(*height)) else { return Ok(()) };
+        let Some(transaction) = unless_missing(nodes.raw_transaction(&txid))? else { return Ok(()) };
+
+        if let Some(height) = height.filter(|_| transaction.is_coinbase()) {
+            self.rewards.extend(nodes.block_hash(height)?.map(|block| (txid, (height, block))));
+        } else {
+            self.queue_parents(&transaction);
+            self.found_bytes += transaction.encoded_size();
+            self.found.places.insert(txid, Place::at(height, self.tip));
+            self.found.transactions.push(transaction.into());
+        }
+        Ok(())
+    }
+
+    /// `None` in the mempool.
+    fn height_of(&self, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Height>, NodesError> {
+        if let Some(height) = self.own_heights.get(txid) {
+            return Ok(*height);
+        }
+
+        let place = nodes.describe(txid)?.place;
+        Ok(place.and_then(|place| self.tip.next().checked_sub_blocks(place.confirmations)))
+    }
+
+    fn queue_parents(&mut self, transaction: &Transaction) {
+        let parents = transaction.inputs.iter().map(|input| input.outpoint.txid);
+        let own = self.ledger.find(&parents.clone().collect());
+        self.own_heights.extend(own.iter().map(|record| (record.txid, record.height)));
+
+        for parent in parents {
+            if self.own_heights.contains_key(&parent) {
+                self.queue.push_front(parent);
+            } else {
+                self.queue.push_back(parent);
+            }
+        }
+    }
+
+    /// Gives each ancestor the block of the newest reward that it spends.
+    fn finish(mut self) -> Ancestors {
+        for Stored { transaction, reward } in &mut self.found.transactions {
+            let blocks = transaction.inputs.iter().filter_map(|input| self.rewards.get(&input.outpoint.txid));
+            *reward = blocks.max().copied();
+        }
+        self.found
+    }
+}
+
+/// `None` if the node does not know a transaction or has pruned its block. Light mode knows only the wallet's own.
+/// Missing history must never stop a new payment, a `bump` or a `cancel`.
+fn unless_missing<T>(answer: Result<T, NodesError>) -> Result<Option<T>, NodesError> {
+    match answer {
+        // A node has no code of its own for a block that it lacks.
+        Err(NodesError::Refused { source, .. }) if source.code == MISC_ERROR => Ok(None),
+        answer => known(answer),
+    }
 }
