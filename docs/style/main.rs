@@ -10,6 +10,7 @@ mod checks;
 mod code;
 mod crates;
 mod examples;
+mod fields;
 mod files;
 mod help;
 mod layers;
