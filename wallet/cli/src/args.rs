@@ -6,11 +6,12 @@ use clap_complete::Shell;
 use tally_process::arguments;
 use tally_process::help::{self, Groups};
 
+use super::commands::contracts::{channel, swap};
 use super::commands::fee_bumping::{FeeBumpArgs, bump, cancel, speed_up};
 use super::commands::partial::PartialCommand;
 use super::commands::{
-    Printed, addresses, channel, coins, create, history, messages, names, orders, outline, partial, policy, send, swap,
-    sweep, transaction,
+    Printed, addresses, coins, create, history, messages, names, orders, outline, partial, policy, send, sweep,
+    transaction,
 };
 use super::options::Global;
 use super::{Context, Result};

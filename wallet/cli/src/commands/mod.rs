@@ -9,11 +9,9 @@
 //! What a command decides about coins and payments belongs to the library.
 
 pub mod addresses;
-pub mod channel;
-mod channel_steps;
 pub mod coins;
 mod confirming;
-mod contract;
+pub mod contracts;
 pub mod create;
 pub mod fee_bumping;
 mod finished;
@@ -28,7 +26,6 @@ pub mod phrase;
 pub mod policy;
 mod reporting;
 pub mod send;
-pub mod swap;
 pub mod sweep;
 pub mod transaction;
 mod transfers;

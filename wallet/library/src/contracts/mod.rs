@@ -2,13 +2,12 @@
 //! every step before the step is made.
 //!
 //! To add a kind of contract:
-//! 1. Add a file here, with its terms, its state, and a `next_step` that decides from a [`ContractView`] alone. The state implements
+//! 1. Add a folder here, with its terms, its state, and a `next_step` that decides from a [`ContractView`] alone. The state implements
 //!    [`ContractState`](crate::files::state_file::ContractState), which keeps it on disk.
-//! 2. Add its command as `wallet/cli/src/commands/mod.rs` says. It implements `Contract` (`wallet/cli/src/commands/contract.rs`), which carries the steps out.
+//! 2. Add its command as `wallet/cli/src/commands/mod.rs` says. It implements `Contract` (`wallet/cli/src/commands/contracts/mod.rs`), which carries the steps out.
 //! 3. Describe every case in `README.md` beside this file, and what users must know in the book. Let `tests/wallet-trials/src/deal` play it against the real node.
 
 pub mod channel;
-mod closing;
 pub mod swap;
 mod taking;
 

@@ -5,14 +5,13 @@
 //! that. The mempool shows how long the transaction has waited, and what it pays.
 //!
 //! These transactions are not orders. Only the contract knows whether one is still wanted: a late claim reveals the secret, and an old closing
-//! pays too little. So no other command sends them, except the closing of a channel that is about to expire (`closing.rs`).
+//! pays too little. So no other command sends them, except the closing of a channel that is about to expire (`channel/closing.rs`).
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::Preimage;
-use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{DUST_LIMIT, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::mempool::MempoolEntry;
-use tally_wallet_core::ledger::spends;
 use tally_wallet_core::plan::{ABSURD_RATE, PaymentError, ToBeat};
 
 use super::ContractView;
@@ -139,7 +138,7 @@ impl OnlineWallet {
     }
 
     /// Signs a payment of all coins to one lock with exactly this fee.
-    pub fn sweep(&mut self, taking: &Taking, to: LockHash, fee: Amount) -> Result<Transaction> {
+    pub(super) fn sweep(&mut self, taking: &Taking, to: LockHash, fee: Amount) -> Result<Transaction> {
         let value = taking.value().checked_sub(fee).unwrap_or_default();
         if value < DUST_LIMIT {
             return Err(PaymentError::FeeAboveAmount { fee, amount: taking.value() }.into());
@@ -161,7 +160,7 @@ impl OnlineWallet {
 
     /// Prices `size` bytes that spend outputs of `parents`. With a deadline, however distant, they aim at the next
     /// block: the owner may not look again.
-    fn stake(&mut self, taking: &Taking, size: usize, parents: Vec<Txid>) -> Result<Stake> {
+    pub(super) fn stake(&mut self, taking: &Taking, size: usize, parents: Vec<Txid>) -> Result<Stake> {
         let blocks = if taking.deadline.is_some() { NEXT_BLOCK } else { DEFAULT_BLOCKS };
         let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?.for_replacement();
         let fee = pricing.price(&mut self.nodes, size, parents)?.fee_for(size);
@@ -171,7 +170,7 @@ impl OnlineWallet {
 
     /// An estimate is the price of one more transaction. One that is in the mempool need not pay it while the whole
     /// mempool fits into the next block.
-    fn once_waiting(&mut self, stake: Stake) -> Stake {
+    pub(super) fn once_waiting(&mut self, stake: Stake) -> Stake {
         match self.nodes.ask(|node| node.mempool_queue()) {
             Ok(queue) if !queue.is_congested() => Stake { market: FeeRate::ZERO, ..stake },
             _ => stake,
@@ -184,7 +183,7 @@ impl OnlineWallet {
     }
 
     /// The minimum fee for a transaction of `size` bytes that replaces `rival`.
-    pub fn least_fee(&mut self, rival: &MempoolEntry, size: usize) -> Result<Amount> {
+    pub(super) fn least_fee(&mut self, rival: &MempoolEntry, size: usize) -> Result<Amount> {
         let incremental = self.nodes.ask(|node| node.mempool_info())?.incrementalrelayfee;
         Ok(ToBeat { fees: rival.fees.descendant, rate: rival.rate(), incremental }.least_fee(size))
     }
@@ -263,87 +262,6 @@ impl Stake {
 /// `value`, halved `times` times.
 fn shifted(value: u64, times: u32) -> u64 {
     value.checked_shr(times).unwrap_or(0)
-}
-
-/// This wallet's output of a transaction.
-struct Share {
-    input: PartialInput,
-    /// The unconfirmed transaction that spends it already: the last attempt.
-    child: Option<(Transaction, MempoolEntry)>,
-}
-
-impl OnlineWallet {
-    /// Speeds up the transaction that closes a channel. Both sides have signed its fee, but the receiver can spend its output with a fee that is
-    /// enough for both (child pays for parent). So this spends the output of `parent` for the address `payout`, or raises the fee of the last
-    /// attempt, if both together pay less than necessary by now. Returns the new transaction, if one was necessary.
-    pub fn speed_up_parent(
-        &mut self,
-        parent: &Transaction,
-        payout: LockHash,
-        (deadline, tip): (Deadline, Height),
-    ) -> Result<Option<Transaction>> {
-        // It is confirmed by now.
-        let Some(entry) = self.waiting_entry(&parent.txid())? else { return Ok(None) };
-        let Some(Share { input, child }) = self.share_of(parent, payout, &entry)? else { return Ok(None) };
-        let to = match &child {
-            Some((child, _)) => child.outputs[0].lock,
-            None => self.wallet.own_lock()?,
-        };
-        let taking = Taking { coins: vec![input], rival: None, preimage: None, deadline: Some(deadline), tip };
-        let size = self.sweep(&taking, to, Amount::ZERO)?.encoded_size();
-        let (since, childs_fee, least) = match &child {
-            Some((_, child)) => (child.height, child.fees.descendant, self.least_fee(child, size)?),
-            None => {
-                let rate = self.nodes.ask(|node| node.mempool_info())?.mempoolminfee;
-                (entry.height, Amount::ZERO, rate.fee_for(size))
-            }
-        };
-
-        let parents_size = usize::try_from(entry.vsize).unwrap_or(usize::MAX);
-        let parents_fee = entry.fees.base;
-        let paid = parents_fee.checked_add(childs_fee).unwrap_or(parents_fee);
-        let blocks = tip.get().saturating_sub(since.get());
-
-        // Do not add a child if the parent alone pays enough: the child needs a fee too.
-        let alone = self.stake(&taking, parents_size, entry.depends.clone())?;
-        if child.is_none() && self.once_waiting(alone).next_fee(paid, blocks, Amount::ZERO) <= paid {
-            return Ok(None);
-        }
-
-        let together = self.stake(&taking, parents_size.saturating_add(size), entry.depends)?;
-        let together = self.once_waiting(together);
-        let wanted = together.next_fee(paid, blocks, parents_fee.checked_add(least).unwrap_or(least));
-        let fee = wanted.checked_sub(parents_fee).unwrap_or_default().min(together.most());
-        if wanted <= paid || fee < least {
-            return Ok(None);
-        }
-        let transaction = self.sweep(&taking, to, fee)?;
-        let _ = self.wallet.mark_given_out(&transaction);
-        self.nodes.submit_at_any_fee(&transaction)?;
-        Ok(Some(transaction))
-    }
-
-    /// The output for `payout`, and the unconfirmed transaction that spends it. `None` if the output is not this wallet's, or if the wallet has paid
-    /// others with it.
-    fn share_of(&mut self, parent: &Transaction, payout: LockHash, entry: &MempoolEntry) -> Result<Option<Share>> {
-        let place = (0u32..).zip(&parent.outputs).find(|(_, output)| output.lock == payout);
-        let Some(((index, spent), path)) = place.zip(self.wallet.path_of(&payout)?) else { return Ok(None) };
-        let (outpoint, policy) = (OutPoint { txid: parent.txid(), index }, self.wallet.account.policy(path)?);
-        let mut share = Share { input: PartialInput { outpoint, spent: *spent, height: None, policy }, child: None };
-        for txid in &entry.spentby {
-            let child = self.nodes.raw_transaction(txid)?;
-            if !spends(&child, outpoint) {
-                continue;
-            }
-            for output in &child.outputs {
-                if self.wallet.path_of(&output.lock)?.is_none() {
-                    return Ok(None);
-                }
-            }
-            share.child = self.waiting_entry(txid)?.map(|entry| (child, entry));
-        }
-        Ok(Some(share))
-    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,8 @@
 //! to close the channel. [`OpenChannel::payment`] makes the transaction from the terms and the sum alone, so the receiver checks a payment by making
 //! the same one. [`next_step`] decides what is due from what the chain shows. It knows neither nodes nor wallets.
 
+mod closing;
+
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -226,7 +228,7 @@ impl ChannelState {
     }
 }
 
-pub(super) fn paid_to(payout: LockHash, transaction: &Transaction) -> Amount {
+fn paid_to(payout: LockHash, transaction: &Transaction) -> Amount {
     let received = transaction.outputs.iter().filter(|output| output.lock == payout);
     Amount::checked_sum(received.map(|output| output.value)).unwrap_or_default()
 }

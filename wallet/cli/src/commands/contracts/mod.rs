@@ -1,6 +1,9 @@
 //! The engine of `wallet swap` and `wallet channel`: it finds the wallets of a state file and keeps them open, takes the next step, and with
 //! `--every` goes on until the contract is over.
 
+pub mod channel;
+pub mod swap;
+
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -22,7 +25,7 @@ use crate::{ConfigError, Context, ContextError, Notices, ProgramError, Result};
 /// A wallet on the command line (`--wallet`, or the `other` one) counts only if it has the owner's key: scripts name an unrelated wallet in
 /// every command.
 /// `TALLY_WALLET` counts only for a wallet that is gone from its place.
-pub(super) fn find_wallet(
+fn find_wallet(
     context: &Context,
     other: Option<&Path>,
     file: &Path,
@@ -47,7 +50,7 @@ fn name_missing_wallet(error: ProgramError) -> ProgramError {
 /// A wallet that stays open from one look to the next. Whatever happens to its file, its keys can finish what has begun.
 /// If its passphrase changes, the program names the block before which the owner must act, until it can open the file.
 #[derive(Debug)]
-pub(super) struct OpenWallet {
+struct OpenWallet {
     path: PathBuf,
     /// `None` until it was open once.
     pub online: Option<OnlineWallet>,
@@ -96,7 +99,7 @@ impl OpenWallet {
 }
 
 /// A swap or a channel: what it is now follows from its state file and the chain.
-pub(super) trait Contract {
+trait Contract {
     type View;
     type Step;
     type Shown;
@@ -124,7 +127,7 @@ pub(super) trait Contract {
 
 /// How a step can lose money if another process acts at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Risk {
+enum Risk {
     /// It needs no lock. Two claims or two refunds spend the same coin, so only one of them confirms.
     None,
     /// It closes a channel, and `channel receive` may be storing a better payment. A late closing loses all payments,
@@ -136,7 +139,7 @@ pub(super) enum Risk {
 
 /// Takes the next step. One with a [`Risk`] is decided a second time under the wallet's lock: since the first look, another process or a copy
 /// of the state file may have taken it, or the owner may have thought about the question for a day.
-pub(super) fn advance<C: Contract>(notices: &Notices, contract: &mut C) -> Result<C::Shown> {
+fn advance<C: Contract>(notices: &Notices, contract: &mut C) -> Result<C::Shown> {
     let (mut view, mut step) = contract.look()?;
     let mut lock = None;
     let risk = contract.risk(&step)?;
@@ -190,7 +193,7 @@ const REMINDER: Duration = Duration::from_secs(600);
 ///
 /// Coins are lost if this ends too early. So a failing disk or node never ends it, and the contract stays open: it may know something that the
 /// disk refused to take. Only mistakes that no retry can fix end it, and only until a first look has succeeded.
-pub(super) fn until_over<C: Contract>(
+fn until_over<C: Contract>(
     notices: &Notices,
     pause: Duration,
     mut open: impl FnMut() -> Result<C>,
@@ -263,6 +266,6 @@ fn is_mistake(error: &ProgramError) -> bool {
 }
 
 /// A contract's command as advice names it later, perhaps in another directory.
-pub(super) fn command_with(command: &str, state: &Path) -> String {
+fn command_with(command: &str, state: &Path) -> String {
     format!("{command} {}", tally_process::shell::word(tally_wallet_library::files::replace::real_path(state)))
 }

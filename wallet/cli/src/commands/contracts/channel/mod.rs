@@ -1,11 +1,14 @@
 //! `wallet channel`: many payments with only two transactions. Opening a channel, accepting it, and paying are here; the steps that follow from what
-//! the chain shows are in `channel_steps.rs`.
+//! the chain shows are in `steps.rs`.
+
+mod steps;
 
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
+use steps::{Channel, remember_change, remember_contract};
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
@@ -25,11 +28,10 @@ use tally_wallet_library::payments::partial::PartialTransaction;
 use tally_wallet_library::payments::{OnlineWallet, Wallet, channel_name};
 use tally_wallet_library::sources::Scope;
 
-use super::channel_steps::{self, Channel, remember_change, remember_contract};
-use super::contract::{Contract, OpenWallet, command_with};
-use super::partial::read_text;
-use super::{Printed, sent_in};
+use super::{Contract, OpenWallet, command_with};
 use crate::advice::{AdvisedCommand, ShownTxid};
+use crate::commands::partial::read_text;
+use crate::commands::{Printed, sent_in};
 use crate::{Context, Result, prompt};
 
 #[derive(Debug, Subcommand)]
@@ -143,8 +145,8 @@ pub(crate) fn run(context: &Context, command: &ChannelCommand) -> Result<Printed
         ChannelCommand::Accept(options) => accept(context, options)?,
         ChannelCommand::Pay(options) => return pay(context, options),
         ChannelCommand::Receive(options) => receive(context, options)?,
-        ChannelCommand::Close(options) => channel_steps::end(context, options, Side::Receiver)?,
-        ChannelCommand::Refund(options) => channel_steps::end(context, options, Side::Payer)?,
+        ChannelCommand::Close(options) => steps::end(context, options, Side::Receiver)?,
+        ChannelCommand::Refund(options) => steps::end(context, options, Side::Payer)?,
         ChannelCommand::Status { state } => Channel::open(context, state, None)?.take_step()?,
     };
     let done = sent_in(shown.txid.filter(|_| ["closing", "refunding"].contains(&shown.state)));
@@ -226,7 +228,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
 }
 
 /// Refuses a time lock so short that the receiver would have to close the channel at once.
-pub(super) fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
+fn check_lock(online: &mut OnlineWallet, refund_height: Height) -> Result<()> {
     let left = blocks_until(refund_height, online.height()?);
     let least = closing_blocks(&online.wallet.params) + 1;
     if left < least { Err(ContractError::TooShort { left, least }.into()) } else { Ok(()) }
@@ -448,7 +450,7 @@ fn check_replaced(
 
 /// The last transaction pays a lower fee than blocks ask for now. Its fee is signed, but the owner of its output can pay for both.
 #[derive(Serialize)]
-pub(super) struct Slow {
+struct Slow {
     /// Together with transactions that spend from it.
     pub fee_rate: FeeRate,
     pub wanted: FeeRate,
@@ -459,13 +461,13 @@ pub(super) struct Slow {
 
 /// Coins under the channel's own policy when it is over.
 #[derive(Serialize)]
-pub(super) struct HeldCoins {
+struct HeldCoins {
     pub amount: Amount,
     pub policy: String,
 }
 
 #[derive(Serialize)]
-pub(super) struct ShownChannel {
+struct ShownChannel {
     pub side: Side,
     pub state: &'static str,
     pub capacity: Amount,

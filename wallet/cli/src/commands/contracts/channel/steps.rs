@@ -19,9 +19,9 @@ use tally_wallet_library::files::state_file::StateFile;
 use tally_wallet_library::payments::{OnlineWallet, channel_name};
 use tally_wallet_library::sources::NodesError;
 
-use super::channel::{EndChannel, HeldCoins, ShownChannel, Slow};
-use super::contract::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
+use super::{EndChannel, HeldCoins, ShownChannel, Slow};
 use crate::advice::{AdvisedCommand, ShownTxid};
+use crate::commands::contracts::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use crate::outbid::find_outbid;
 use crate::{Context, ProgramError, Result, command_for};
 
@@ -57,7 +57,7 @@ impl<'a> Channel<'a> {
             return Ok(());
         }
 
-        match super::channel::check_lock(online, self.file.state.channel.terms.refund_height) {
+        match super::check_lock(online, self.file.state.channel.terms.refund_height) {
             Err(ProgramError::Contract(ContractError::TooShort { .. })) => {
                 self.context.notices.warning(format_args!(
                     "the node lacks the channel's first transaction, and it is too late to send it again. `{}` frees its coins",

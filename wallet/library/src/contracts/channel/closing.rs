@@ -3,15 +3,17 @@
 //! sync that sends lost payments again does it.
 
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::{Input, Transaction};
-use tally_primitives::units::Height;
+use tally_primitives::transaction::{Input, OutPoint, Transaction};
+use tally_primitives::units::{Amount, Height};
+use tally_rpc::mempool::MempoolEntry;
 use tally_wallet_core::ledger::{ChangeSet, ChannelClosing, Snapshot, spends};
 use tally_wallet_core::orders::Place;
 use tally_wallet_core::policies::blocks_until;
 
-use super::channel::{ChannelState, Side, paid_to};
-use super::{Deadline, closing_blocks, is_too_late};
+use super::{ChannelState, Side, paid_to};
+use crate::contracts::{Deadline, Taking, closing_blocks, is_too_late};
 use crate::events::ChannelEvent;
+use crate::payments::partial::PartialInput;
 use crate::payments::{
     LockedState, OnlineWallet, OrderHandling, Result, SyncOptions, SyncedState, Wallet, channel_name,
 };
@@ -173,5 +175,86 @@ impl Wallet {
         let Some(transaction) = self.sign_closing(state)? else { return Ok(ChangeSet::default()) };
         let closing = ChannelClosing { transaction, payout: terms.payout, refund_height: terms.refund_height };
         Ok(ChangeSet::closing(lock, Some(closing)))
+    }
+}
+
+/// This wallet's output of a transaction.
+struct Share {
+    input: PartialInput,
+    /// The unconfirmed transaction that spends it already: the last attempt.
+    child: Option<(Transaction, MempoolEntry)>,
+}
+
+impl OnlineWallet {
+    /// Speeds up the transaction that closes a channel. Both sides have signed its fee, but the receiver can spend its output with a fee that is
+    /// enough for both (child pays for parent). So this spends the output of `parent` for the address `payout`, or raises the fee of the last
+    /// attempt, if both together pay less than necessary by now. Returns the new transaction, if one was necessary.
+    fn speed_up_parent(
+        &mut self,
+        parent: &Transaction,
+        payout: LockHash,
+        (deadline, tip): (Deadline, Height),
+    ) -> Result<Option<Transaction>> {
+        // It is confirmed by now.
+        let Some(entry) = self.waiting_entry(&parent.txid())? else { return Ok(None) };
+        let Some(Share { input, child }) = self.share_of(parent, payout, &entry)? else { return Ok(None) };
+        let to = match &child {
+            Some((child, _)) => child.outputs[0].lock,
+            None => self.wallet.own_lock()?,
+        };
+        let taking = Taking { coins: vec![input], rival: None, preimage: None, deadline: Some(deadline), tip };
+        let size = self.sweep(&taking, to, Amount::ZERO)?.encoded_size();
+        let (since, childs_fee, least) = match &child {
+            Some((_, child)) => (child.height, child.fees.descendant, self.least_fee(child, size)?),
+            None => {
+                let rate = self.nodes.ask(|node| node.mempool_info())?.mempoolminfee;
+                (entry.height, Amount::ZERO, rate.fee_for(size))
+            }
+        };
+
+        let parents_size = usize::try_from(entry.vsize).unwrap_or(usize::MAX);
+        let parents_fee = entry.fees.base;
+        let paid = parents_fee.checked_add(childs_fee).unwrap_or(parents_fee);
+        let blocks = tip.get().saturating_sub(since.get());
+
+        // Do not add a child if the parent alone pays enough: the child needs a fee too.
+        let alone = self.stake(&taking, parents_size, entry.depends.clone())?;
+        if child.is_none() && self.once_waiting(alone).next_fee(paid, blocks, Amount::ZERO) <= paid {
+            return Ok(None);
+        }
+
+        let together = self.stake(&taking, parents_size.saturating_add(size), entry.depends)?;
+        let together = self.once_waiting(together);
+        let wanted = together.next_fee(paid, blocks, parents_fee.checked_add(least).unwrap_or(least));
+        let fee = wanted.checked_sub(parents_fee).unwrap_or_default().min(together.most());
+        if wanted <= paid || fee < least {
+            return Ok(None);
+        }
+        let transaction = self.sweep(&taking, to, fee)?;
+        let _ = self.wallet.mark_given_out(&transaction);
+        self.nodes.submit_at_any_fee(&transaction)?;
+        Ok(Some(transaction))
+    }
+
+    /// The output for `payout`, and the unconfirmed transaction that spends it. `None` if the output is not this wallet's, or if the wallet has paid
+    /// others with it.
+    fn share_of(&mut self, parent: &Transaction, payout: LockHash, entry: &MempoolEntry) -> Result<Option<Share>> {
+        let place = (0u32..).zip(&parent.outputs).find(|(_, output)| output.lock == payout);
+        let Some(((index, spent), path)) = place.zip(self.wallet.path_of(&payout)?) else { return Ok(None) };
+        let (outpoint, policy) = (OutPoint { txid: parent.txid(), index }, self.wallet.account.policy(path)?);
+        let mut share = Share { input: PartialInput { outpoint, spent: *spent, height: None, policy }, child: None };
+        for txid in &entry.spentby {
+            let child = self.nodes.raw_transaction(txid)?;
+            if !spends(&child, outpoint) {
+                continue;
+            }
+            for output in &child.outputs {
+                if self.wallet.path_of(&output.lock)?.is_none() {
+                    return Ok(None);
+                }
+            }
+            share.child = self.waiting_entry(txid)?.map(|entry| (child, entry));
+        }
+        Ok(Some(share))
     }
 }
