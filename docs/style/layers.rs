@@ -38,6 +38,7 @@ const MODULES: &[Layered] = &[
     Layered { root: "testnet/sim/src/play/mod.rs", first_above_parts: Some("controls") },
     Layered { root: "testnet/sim/src/play/attackers/mod.rs", first_above_parts: None },
     Layered { root: "wallet/library/src/payments/mod.rs", first_above_parts: None },
+    Layered { root: "wallet/library/src/spending/mod.rs", first_above_parts: None },
 ];
 
 /// Files that may import a name from above, because the two describe each other.

@@ -89,6 +89,16 @@ fn the_summary_says_so_before_the_one_question() {
 }
 
 #[test]
+fn the_summary_names_a_remade_payment_to_oneself() {
+    let (_network, alice, bob) = alice_and_bob(1);
+    let parent = pay(&alice, &["send", &bob.address(), "2"]);
+    let child = pay(&alice, &["send", &alice.address(), "30"]);
+
+    let text = alice.text(&["bump", &parent, "--yes"]);
+    assert!(text.contains(&format!("This also removes the payment {child}. The wallet then makes it again")), "{text}");
+}
+
+#[test]
 fn what_retry_would_refuse_stays_in_drops() {
     // The cancellation returns more than the change that the owner has agreed to send.
     let (network, alice, bob) = alice_and_bob(1);

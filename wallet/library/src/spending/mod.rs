@@ -2,12 +2,12 @@
 //!
 //! | step | returns | file |
 //! |---|---|---|
-//! | `find_order` | an [`UnpaidOrder`], unless the [`Instruction`] is paid already | `find_order.rs` |
-//! | `plan` | a [`Plan`]: the coins, the outputs and the fee | `select_coins.rs` |
-//! | `sign` | a [`SignedPayment`], which is only in memory | `sending.rs` |
-//! | `approve` | an [`ApprovedPayment`], after the caller has asked the owner | `sending.rs` |
-//! | `store` | a [`StoredPayment`], which the wallet file has | `sending.rs` |
-//! | `broadcast` | a [`SentPayment`] | `sending.rs` |
+//! | 1. `find_order` | an [`UnpaidOrder`], unless the [`Instruction`] is paid already | `find_order.rs` |
+//! | 2. `plan` | a [`Plan`]: the coins, the outputs and the fee | `select_coins.rs` |
+//! | 3. `sign` | a [`SignedPayment`], which is only in memory | `sending.rs` |
+//! | then `approve` | an [`ApprovedPayment`], after the caller has asked the owner | `sending.rs` |
+//! | 4. `store` | a [`StoredPayment`], which the wallet file has | `sending.rs` |
+//! | 5. `broadcast` | a [`SentPayment`] | `sending.rs` |
 //!
 //! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
 //! node may have is in the wallet file, and the next `find_order` finds it there.
@@ -35,7 +35,7 @@ mod sending;
 mod transfers;
 mod warnings;
 
-pub use fee_bumping::{CancelStep, Original, RemakeOutcome, Withdrawal};
+pub use fee_bumping::{CancelStep, Original, RemakeEvent, Withdrawal};
 pub use find_order::{FoundOrder, Question, UnpaidOrder};
 pub use instruction::{FeeRequest, Instruction, Payee};
 pub use locked_wallet::{Consent, LockedWallet};

@@ -40,9 +40,11 @@ pub enum PlanKind {
         old_rate: FeeRate,
         recipients: Vec<Address>,
     },
-    /// Replaces a transaction, and pays its coins back. The `added` coins only pay the fee.
+    /// Replaces a transaction, and pays its coins back. It may be only the child of a speed-up. The
+    /// `added` coins only pay the fee.
     Cancellation {
         original: Txid,
+        is_child_only: bool,
         is_back_to_policy: bool,
         added: Vec<OwnedCoin>,
     },
@@ -149,9 +151,9 @@ impl Plan {
     /// The transaction that it replaces, speeds up or repeats. The plan is of no use once a block has that one.
     pub(super) fn earlier(&self) -> Option<Txid> {
         match &self.kind {
-            PlanKind::Payment(details) => {
-                details.earlier.map(|(EarlierPayment::Repeated(txid) | EarlierPayment::Corrected(txid))| txid)
-            }
+            PlanKind::Payment(details) => match details.earlier? {
+                EarlierPayment::Repeated(txid) | EarlierPayment::Corrected(txid) => Some(txid),
+            },
             PlanKind::SpeedUp { parent, .. } => Some(*parent),
             _ => self.replaces(),
         }
@@ -172,7 +174,8 @@ impl Plan {
 }
 
 impl LockedWallet {
-    /// The last step of planning: finds out what the transaction does to the wallet's orders. Fails if they forbid it.
+    /// The last step of planning: fetches the transaction's ancestors, and finds out what it does to the wallet's
+    /// orders. Fails if they forbid it.
     pub(super) fn compare_with_orders(&mut self, mut plan: Plan) -> Result<Plan> {
         let transaction = plan.unsigned(&self.online.wallet)?;
         let coins: BTreeSet<OutPoint> = plan.payment.spent.iter().map(|coin| coin.outpoint).collect();

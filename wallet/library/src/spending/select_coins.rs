@@ -40,7 +40,9 @@ impl LockedWallet {
                 }
             }
         }
-        self.select_coins(instruction, request, order, choice)
+
+        let plan = self.select_coins(instruction, request, order, choice)?;
+        self.compare_with_orders(plan)
     }
 
     /// Plans another attempt of an order, within what its owner has agreed to when they made it.
@@ -55,7 +57,7 @@ impl LockedWallet {
         // The order's limit does not replace the usual ones: it was meant for the fees of that time.
         match max_fee.filter(|limit| plan.payment.fee > *limit) {
             Some(limit) => Err(WalletError::FeeAboveOrderLimit { order: id, fee: plan.payment.fee, limit }),
-            None => Ok(plan),
+            None => self.compare_with_orders(plan),
         }
     }
 
@@ -98,7 +100,7 @@ impl LockedWallet {
         let mut plan = Plan::new(PlanKind::Payment(details), priced, signers, command);
         plan.record.circumstances = Circumstances { coins: choice, max_fee, ..Circumstances::default() };
         plan.record.labels = labels;
-        self.compare_with_orders(plan)
+        Ok(plan)
     }
 
     fn choose_coins(

@@ -1,13 +1,13 @@
-//! Steps 3 to 5 of a payment, which every [`Plan`] takes: sign it, store it, and broadcast it.
+//! Steps 3 to 5 of a payment, which every [`Plan`] takes: sign it and get consent, store it, and broadcast it.
 
 use tally_primitives::transaction::Transaction;
 use tally_wallet_core::ledger::ChangeSet;
-use tally_wallet_core::orders::{OrderError, OrderId, Status};
+use tally_wallet_core::orders::{Order, OrderError, OrderId, Status};
 
 use super::{LockedWallet, Plan};
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialTransaction;
-use crate::payments::{Result, StoredAttempt, WalletError};
+use crate::payments::{Result, StoredAttempt, SyncedState, WalletError};
 
 /// A transaction that is only in memory.
 pub struct SignedPayment {
@@ -60,14 +60,14 @@ impl LockedWallet {
 
     /// Call this once the owner has agreed. A transaction that others must sign too gets this wallet's signatures only now.
     pub fn approve(&mut self, mut signed: SignedPayment) -> Result<ApprovedPayment> {
+        assert!(!self.consent.is_dry_run, "nobody agrees to a dry run");
         let SignedPayment { plan, transaction, partial } = &mut signed;
 
         // Blocks have come while the question was open.
         if let Some(earlier) = plan.earlier().filter(|_| self.needs_consent(plan)) {
             let txids = [earlier, transaction.txid()];
-            let online = &mut self.online;
-            self.synced
-                .try_out(&plan.record, transaction, |synced, _| synced.check_still_waiting(online, &txids))??;
+            let check = |synced: &SyncedState, _: &Order| synced.check_still_waiting(&mut self.online, &txids);
+            self.synced.try_out(&plan.record, transaction, check).flatten()?;
         }
 
         if let Some(partial) = partial.as_mut().filter(|_| plan.missing().is_some()) {

@@ -5,11 +5,11 @@ use tally_primitives::hash::Txid;
 use tally_wallet_core::orders::{OrderId, Receipt, Status};
 use tally_wallet_library::payments::{OrderHandling, SyncOptions};
 use tally_wallet_library::sources::Scope;
-use tally_wallet_library::spending::{CancelStep, LockedWallet};
+use tally_wallet_library::spending::{CancelStep, LockedWallet, PlanKind};
 
 use super::{FeeBumpArgs, remake_removed};
 use crate::commands::Printed;
-use crate::commands::paying::{Report, is_child_only, sign_and_send, warn};
+use crate::commands::paying::{Report, sign_and_send, warn};
 use crate::{Context, ProgramError, Result, prompt};
 
 const MAY_STILL_CONFIRM: &str = "the payment may still confirm, until a block has its cancellation";
@@ -30,14 +30,16 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
         return Err(ProgramError::Remade { new, is_confirmed: wallet.synced.view().is_confirmed(&new) });
     }
 
-    let original = match wallet.find_cancel_step(typed) {
-        CancelStep::Replace(txid) => wallet.find_original(txid)?,
+    let txid = match wallet.find_cancel_step(typed) {
+        CancelStep::Replace(txid) => txid,
         CancelStep::Report(receipt) => return Ok(report_cancellation(context, &wallet, &receipt)),
         CancelStep::Withdraw(order) => return withdraw(context, &mut wallet, order, typed),
     };
+    let original = wallet.find_original(txid)?;
+    warn(context, &wallet.payments_that_go_on(txid)?);
 
     let plan = wallet.plan_cancellation(original, args.paying.fee.into())?;
-    if !is_child_only(&plan.warnings) {
+    if let PlanKind::Cancellation { is_child_only: false, .. } = plan.kind {
         context.notices.note(MAY_STILL_CONFIRM);
     }
     if consent.dry_run {
@@ -68,6 +70,7 @@ struct Lost {
 }
 
 fn withdraw(context: &Context, wallet: &mut LockedWallet, id: OrderId, txid: Txid) -> Result<Printed> {
+    warn(context, &wallet.payments_that_go_on(txid)?);
     let withdrawal = wallet.plan_withdrawal(id, txid)?;
     warn(context, &withdrawal.warnings);
 

@@ -9,7 +9,7 @@ pub mod cancel;
 pub mod speed_up;
 
 use clap::Args;
-use tally_wallet_library::spending::{LockedWallet, RemakeOutcome, SentPayment};
+use tally_wallet_library::spending::{LockedWallet, RemakeEvent, SentPayment};
 
 use super::paying::{Remade, Report, warn};
 use crate::Context;
@@ -30,17 +30,12 @@ pub struct FeeBumpArgs {
 fn remake_removed(context: &Context, wallet: &mut LockedWallet, replacement: SentPayment) -> Report {
     let mut remade = Vec::new();
 
-    wallet.remake_removed(&replacement, |remake, outcome| match outcome {
-        RemakeOutcome::Sent(sent) => {
-            warn(context, &sent.signed.plan.warnings);
-            remade.push(Remade::new(remake, *sent));
-        }
-        RemakeOutcome::Dropped { error, warning } => {
-            if let Some(error) = error {
-                let reason = error.to_string().replace(": nothing was sent", "");
-                context.notices.note(format_args!("order {} is not made again: {reason}", remake.order));
-            }
-            warn(context, &warning);
+    wallet.remake_removed(&replacement, |remake, event| match event {
+        RemakeEvent::Warnings(warnings) => warn(context, warnings),
+        RemakeEvent::Sent(sent) => remade.push(Remade::new(remake, *sent)),
+        RemakeEvent::Failed(error) => {
+            let reason = error.to_string().replace(": nothing was sent", "");
+            context.notices.note(format_args!("order {} is not made again: {reason}", remake.order));
         }
     });
     Report::sent(context, wallet, replacement).with_remade(remade)

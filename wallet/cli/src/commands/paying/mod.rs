@@ -18,7 +18,7 @@ use crate::{Context, Result, prompt};
 
 pub(super) use report::{Remade, Report};
 pub(super) use summary::{fee_line, fee_parts};
-pub(super) use warnings::{is_child_only, warn};
+pub(super) use warnings::warn;
 
 /// Opens the wallet for an ordinary payment.
 pub(super) fn open(context: &Context, consent: Consent) -> Result<LockedWallet> {
@@ -41,8 +41,8 @@ pub(super) fn ask_consent(
     warn(context, above);
 
     let mut text = summary::of(context, plan);
-    for warning in below_summary {
-        text.push_str(&format!("\nwarning: {}", warnings::text(context, warning)));
+    for warning in warnings::texts(context, below_summary) {
+        text.push_str(&format!("\nwarning: {warning}"));
     }
     agree(context, text, summary::question(plan))?;
     Ok(wallet.approve(signed)?)

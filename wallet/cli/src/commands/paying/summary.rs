@@ -11,9 +11,9 @@ use tally_wallet_core::ledger::{OwnedCoin, saturating_sum};
 use tally_wallet_core::plan::Payment;
 use tally_wallet_library::payments::WithheldSum;
 use tally_wallet_library::payments::pricing::Price;
+use tally_wallet_library::payments::removal::Removed;
 use tally_wallet_library::spending::{EarlierPayment, Payee, PaymentDetails, Plan, PlanKind};
 
-use super::warnings::is_child_only;
 use crate::Context;
 use crate::flow::{Flow, Row};
 use crate::recipients::overridden_amount;
@@ -23,7 +23,7 @@ pub(super) fn question(plan: &Plan) -> &'static str {
     match plan.kind {
         _ if plan.missing().is_some() => "Sign it for the others?",
         PlanKind::Bump { .. } => "Replace it?",
-        PlanKind::Cancellation { .. } if is_child_only(&plan.warnings) => "Replace only this transfer?",
+        PlanKind::Cancellation { is_child_only: true, .. } => "Replace only this transfer?",
         PlanKind::Cancellation { .. } => "Cancel the payment?",
         PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer => "Send it?",
     }
@@ -40,7 +40,7 @@ pub(super) fn of(context: &Context, plan: &Plan) -> String {
             lines.push(format!("Replace {original}\nwhich pays {old_rate} now{parents}"));
             lines.extend(draw(plan, recipients, &context.readable_names()));
         }
-        PlanKind::Cancellation { original, is_back_to_policy, added } => {
+        PlanKind::Cancellation { original, is_back_to_policy, added, .. } => {
             let back = if *is_back_to_policy { "back to the policy" } else { "to this wallet" };
             lines.push(format!("Cancel  {original}\nby paying {} TALLY of it {back}", payment.amount()));
             lines.push(fee_line(payment, price));
@@ -60,9 +60,12 @@ pub(super) fn of(context: &Context, plan: &Plan) -> String {
         PlanKind::Transfer => lines.push(fee_line(payment, price)),
     }
 
-    for txid in plan.removal.payments() {
-        let remake = if plan.makes_again(txid) { " The wallet then makes it again, if it can." } else { "" };
-        lines.push(format!("This also removes the payment {txid}.{remake}"));
+    for Removed { txid, payer, .. } in plan.removal.transactions.iter().rev() {
+        if plan.makes_again(*txid) {
+            lines.push(format!("This also removes the payment {txid}. The wallet then makes it again, if it can."));
+        } else if payer.is_some() {
+            lines.push(format!("This also removes the payment {txid}."));
+        }
     }
     lines.join("\n")
 }

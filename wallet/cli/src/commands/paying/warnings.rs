@@ -1,5 +1,8 @@
 //! The words for the warnings of a plan.
 
+use std::cell::LazyCell;
+
+use tally_present::names::Names;
 use tally_primitives::hash::Txid;
 use tally_wallet_core::orders::OrderId;
 use tally_wallet_core::orders::safeguards::Cancellation;
@@ -14,22 +17,22 @@ use crate::advice::{AdvisedCommand, ShownTxid, advice_text};
 use crate::event_printer::held_back_text;
 
 pub(in crate::commands) fn warn<'a>(context: &Context, warnings: impl IntoIterator<Item = &'a Warning>) {
-    for warning in warnings {
-        context.notices.warning(text(context, warning));
+    for text in texts(context, warnings) {
+        context.notices.warning(text);
     }
+}
+
+pub(super) fn texts<'a>(context: &Context, warnings: impl IntoIterator<Item = &'a Warning>) -> Vec<String> {
+    let names = LazyCell::new(|| context.readable_names());
+    warnings.into_iter().map(|warning| text(context, &names, warning)).collect()
 }
 
 /// A long table would push the warnings about a payment off the screen, so they stand directly above the question.
 pub(super) fn is_below_summary(warning: &Warning) -> bool {
-    !matches!(warning, Warning::HeldBack(_) | Warning::Removes { .. } | Warning::CancelsOnlyChild { .. })
+    !matches!(warning, Warning::HeldBack(_) | Warning::Removes { .. })
 }
 
-/// Whether a cancellation replaces only the child of a speed-up.
-pub(in crate::commands) fn is_child_only(warnings: &[Warning]) -> bool {
-    warnings.iter().any(|warning| matches!(warning, Warning::CancelsOnlyChild { .. }))
-}
-
-pub(super) fn text(context: &Context, warning: &Warning) -> String {
+fn text(context: &Context, names: &Names, warning: &Warning) -> String {
     match warning {
         Warning::HeldBack(held_back) => format!("{}. {}", held_back_text(held_back), why_held_back(held_back)),
         Warning::Removes { removed, replaced, advice } => removal_text(context, *removed, replaced, advice.clone()),
@@ -42,7 +45,7 @@ pub(super) fn text(context: &Context, warning: &Warning) -> String {
             )
         }
         Warning::RepeatedAddress { address, outputs } => {
-            let name = context.readable_names().of(&address.lock).map(|name| format!(" ({name})")).unwrap_or_default();
+            let name = names.of(&address.lock).map(|name| format!(" ({name})")).unwrap_or_default();
             format!("{address}{name} is paid more than once, in {outputs} outputs")
         }
         Warning::BesideCancelling { order, is_equal, cancellation } => {

@@ -52,7 +52,9 @@ pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
             return confirming::report_earlier(context, wallet, *receipt, args.wait);
         }
         // The only answer that goes on is "pay anyway".
-        Ok(FoundOrder::Question(question)) => drop(questions::ask(context, &wallet, question)?),
+        Ok(FoundOrder::Question(question)) => {
+            questions::ask(context, &wallet, question)?;
+        }
         Ok(FoundOrder::ToPay(_)) => {}
     }
 

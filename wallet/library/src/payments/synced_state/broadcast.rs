@@ -123,9 +123,11 @@ impl LockedState {
         look: impl FnOnce(&SyncedState, &Order) -> T,
     ) -> Result<T> {
         let book = self.book.clone();
-        let seen = self.add_attempt(record, transaction).map(|_| look(self, self.order_of(transaction)));
+        self.add_attempt(record, transaction)?;
+        let seen = look(self, self.order_of(transaction));
+
         self.synced.book = book;
-        seen
+        Ok(seen)
     }
 
     /// Adds an attempt to its order, and writes the wallet file.

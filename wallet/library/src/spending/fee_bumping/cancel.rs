@@ -70,29 +70,28 @@ impl LockedWallet {
     pub fn plan_cancellation(&mut self, original: Original, fee: FeeRequest) -> Result<Plan> {
         let Original { order, replaceable } = original;
         let txid = replaceable.payment.txid;
-        let warnings = self.warn_of_sped_up(txid)?;
+        let is_child_only = !self.payments_that_go_on(txid)?.is_empty();
 
         let pricing = self.urgent_pricing(fee)?;
         let priced = replaceable.plan_cancellation(&mut self.online.nodes, pricing, fee.limit())?;
 
         let kind = PlanKind::Cancellation {
             original: txid,
+            is_child_only,
             is_back_to_policy: replaceable.spendable.keeps_change(),
             added: added_coins(&priced.payment, |coin| spends(&replaceable.payment.transaction, coin)),
         };
         let signers = Signers::new(replaceable.spendable.signer, replaceable.spendable.missing);
-        self.compare_with_orders(Plan { warnings, ..Plan::new(kind, priced, signers, Command::Cancel(order)) })
+        self.compare_with_orders(Plan::new(kind, priced, signers, Command::Cancel(order)))
     }
 
     /// `typed` is the attempt that the owner has named.
     pub fn plan_withdrawal(&mut self, order: OrderId, typed: Txid) -> Result<Withdrawal> {
-        let mut warnings = self.warn_of_sped_up(typed)?;
-
         let payments = self.synced.book().order(order)?.payments().map(|attempt| attempt.txid);
         let absent: Vec<Txid> = payments.filter(|txid| !self.synced.view().has(txid)).collect();
         let removal = Removal::find(&mut self.online, &self.synced, &absent, &BTreeSet::new())?;
 
-        warnings.extend(Warning::of_removal(&self.synced, &removal, &[typed], |_| false));
+        let warnings = Warning::of_removal(&self.synced, &removal, &[typed], |_| false);
         Ok(Withdrawal { order, absent, drops: removal.payments(), warnings })
     }
 
@@ -107,8 +106,9 @@ impl LockedWallet {
         synced.record(&mut online.wallet, Event::Listed(warned))
     }
 
-    /// After a speed-up, the newest txid that the owner has seen is not the payment's.
-    fn warn_of_sped_up(&mut self, child: Txid) -> Result<Vec<Warning>> {
+    /// The payments that go on if this transaction is cancelled. After a speed-up, the newest txid that the owner has seen
+    /// is the child's.
+    pub fn payments_that_go_on(&mut self, child: Txid) -> Result<Vec<Warning>> {
         let payments = sped_up_by(&mut self.online, &self.synced, child)?;
         Ok(payments.into_iter().map(|payment| Warning::CancelsOnlyChild { child, payment }).collect())
     }

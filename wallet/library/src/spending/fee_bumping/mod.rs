@@ -25,7 +25,7 @@ use crate::payments::replacement::Replaceable;
 use crate::payments::unconfirmed::WaitingPayment;
 
 pub use cancel::{CancelStep, Withdrawal};
-pub use remake::RemakeOutcome;
+pub use remake::RemakeEvent;
 
 /// An unconfirmed payment that this wallet can replace, with its order.
 pub struct Original {

@@ -5,50 +5,49 @@ use tally_wallet_core::orders::{Caller, Event};
 use crate::payments::pricing::minimum_rate;
 use crate::payments::{OrderHandling, Result, SyncOptions, WalletError};
 use crate::sources::Scope;
-use crate::spending::{FeeRequest, FoundOrder, LockedWallet, Remake, SentPayment, Warning};
+use crate::spending::{ApprovedPayment, FeeRequest, FoundOrder, LockedWallet, Remake, SentPayment, Warning};
 
-pub enum RemakeOutcome {
+/// What happens to one removed payment.
+pub enum RemakeEvent<'a> {
+    /// The warnings of its new plan, or the one that it is not made again.
+    Warnings(&'a [Warning]),
     Sent(Box<SentPayment>),
-    /// Without an error, the order needs no new transaction or the signature of somebody else, or the replacement itself
-    /// has got no answer.
-    Dropped {
-        error: Option<WalletError>,
-        warning: Option<Warning>,
-    },
+    Failed(WalletError),
 }
 
 impl LockedWallet {
     /// Retries each removed order, parents first. The owner has agreed to that together with the replacement.
     ///
-    /// `report` gets each outcome before the wallet file says that the owner knows it.
-    pub fn remake_removed(&mut self, replacement: &SentPayment, mut report: impl FnMut(&Remake, RemakeOutcome)) {
+    /// `report` gets each event before the wallet file says that the owner knows it.
+    pub fn remake_removed(&mut self, replacement: &SentPayment, mut report: impl FnMut(&Remake, RemakeEvent<'_>)) {
         let plan = &replacement.signed.plan;
         let replaced = Vec::from_iter(plan.replaces());
-        let consent = self.consent;
-        self.consent.is_given = true;
 
         // Without the node's answer, the removed payments may still be in its mempool.
         let is_answered = replacement.unanswered.is_none();
 
         for remake in &plan.remakes {
-            let outcome = match if is_answered { self.pay_again(remake) } else { Ok(None) } {
-                Ok(Some(sent)) => RemakeOutcome::Sent(Box::new(sent)),
-                failed => {
-                    let warning = Warning::of_removed(&self.synced, remake.removed, &replaced);
-                    RemakeOutcome::Dropped { error: failed.err(), warning }
-                }
-            };
-            report(remake, outcome);
+            let mut report = |event: RemakeEvent<'_>| report(remake, event);
+            let sent = if is_answered { self.pay_again(remake, &mut report) } else { Ok(None) };
+            let is_remade = matches!(sent, Ok(Some(_)));
 
+            match sent {
+                Ok(Some(sent)) => report(RemakeEvent::Sent(Box::new(sent))),
+                Ok(None) => {}
+                Err(error) => report(RemakeEvent::Failed(error)),
+            }
+            if !is_remade {
+                report(RemakeEvent::Warnings(Warning::of_removed(&self.synced, remake.removed, &replaced).as_slice()));
+            }
             if is_answered {
                 // If this write fails, the next sync only reports the removal again.
                 let _ = self.synced.record(&mut self.online.wallet, Event::RemovalHandled(remake.removed.txid));
             }
         }
-        self.consent = consent;
     }
 
-    fn pay_again(&mut self, remake: &Remake) -> Result<Option<SentPayment>> {
+    /// `None` if the order needs no new transaction after all, or the signature of somebody else.
+    fn pay_again(&mut self, remake: &Remake, report: &mut impl FnMut(RemakeEvent<'_>)) -> Result<Option<SentPayment>> {
         // The payment needs the change of the transaction before it, which only another sync finds.
         let options = SyncOptions { is_background: self.is_background, ..SyncOptions::new(Scope::Coins) };
         self.synced = self.online.lock_and_sync(SyncOptions { orders: OrderHandling::Observe, ..options })?;
@@ -65,9 +64,9 @@ impl LockedWallet {
         if plan.missing().is_some() {
             return Ok(None);
         }
+        report(RemakeEvent::Warnings(&plan.warnings));
 
-        let signed = self.sign(plan)?;
-        let approved = self.approve(signed)?;
+        let approved = ApprovedPayment(self.sign(plan)?);
         let stored = self.store(approved)?;
         self.broadcast(stored).map(Some)
     }

@@ -12,7 +12,7 @@ mod sweep;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{saturating_sum, sum};
 
-use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan};
+use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan, PlanKind};
 use crate::payments::{Result, pricing};
 
 pub use sweep::{Holding, HoldingReason, SweepSource};
@@ -62,6 +62,8 @@ impl LockedWallet {
     /// Stores the transfers and then broadcasts them, and stops at the first error. Calls `on_accepted` after each one that a
     /// node accepts.
     pub fn send_transfers(&mut self, approved: Vec<ApprovedPayment>, on_accepted: &mut dyn FnMut()) -> Result<()> {
+        assert!(approved.iter().all(|it| matches!(it.0.plan.kind, PlanKind::Transfer)), "a batch stores no recipients");
+
         let signed = approved.into_iter().map(|ApprovedPayment(signed)| (signed.plan.payment, signed.transaction));
         self.synced.send_transfers(&mut self.online, &Vec::from_iter(signed), on_accepted)
     }
