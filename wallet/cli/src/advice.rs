@@ -7,6 +7,11 @@ use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
 use tally_wallet_core::orders::OrderRef;
 use tally_wallet_library::events::Advice;
+use tally_wallet_library::payments::ContractCommands;
+
+/// Wallet files store these texts.
+pub(super) const CONTRACT_COMMANDS: ContractCommands =
+    ContractCommands { swap: "swap next STATE", channel: "channel status STATE" };
 
 /// A command that names an order or a txid. An order's reference, unlike its number, is refused by another wallet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

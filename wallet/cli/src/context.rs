@@ -32,6 +32,7 @@ use tally_wallet_library::sources::light::LightClient;
 use tally_wallet_library::sources::{Endpoint, Nodes, RpcNodes, Scope};
 use tally_wire::peer_address::PeerAddress;
 
+use super::advice::CONTRACT_COMMANDS;
 use super::event_printer::print_events;
 use super::formats::{self, UnreadableFile, first_line};
 use super::notices::note_new_certificate;
@@ -281,7 +282,7 @@ impl Context {
         network::check_mark(closed.mark(), &params)?;
 
         let is_encrypted = closed.is_encrypted();
-        let mut wallet = Wallet::without_cache(self.decrypt(closed)?, params, self.events())?;
+        let mut wallet = Wallet::without_cache(self.decrypt(closed)?, params, self.events(), CONTRACT_COMMANDS)?;
         wallet.testnet = self.testnet();
         // The list would reveal what a passphrase hides.
         if !is_encrypted && self.is_of_testnet_person() {
@@ -322,7 +323,8 @@ impl Context {
         let params = self.params(Some(closed.mark())).ok()?;
         let passphrase = if closed.is_encrypted() { Some(self.passphrase.without_asking().ok()??) } else { None };
 
-        let mut wallet = Wallet::new(closed.open(passphrase.as_ref()).ok()?, params, self.events()).ok()?;
+        let file = closed.open(passphrase.as_ref()).ok()?;
+        let mut wallet = Wallet::new(file, params, self.events(), CONTRACT_COMMANDS).ok()?;
         wallet.testnet = self.testnet();
         Some(wallet)
     }

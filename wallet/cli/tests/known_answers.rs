@@ -18,7 +18,7 @@ fn wallet() -> (tempfile::TempDir, Wallet) {
     let mark = Mark { network: params.name.clone(), address_prefix: params.address_prefix.clone() };
     let words = Words::parse(WORDS).unwrap();
     let file = WalletFile::create(&directory.path().join("wallet"), mark, words, Protection::None).unwrap();
-    (directory, Wallet::new(file, params, EventSink::new(drop)).unwrap())
+    (directory, Wallet::new(file, params, EventSink::new(drop), Default::default()).unwrap())
 }
 
 /// The key and the address that the words must give.

@@ -17,6 +17,7 @@ use zeroize::Zeroizing;
 
 use super::phrase::{self, ExtensionArgs};
 use super::{Printed, addresses};
+use crate::advice::CONTRACT_COMMANDS;
 use crate::event_printer::print_events;
 use crate::options::GapOption;
 use crate::saved_output::{BEFORE_EXTENSION, BEFORE_PHRASE, NEEDS_EXTENSION};
@@ -155,7 +156,7 @@ fn make(context: &Context, is_unprotected: bool, keys: impl FnOnce(&Params) -> R
         config.save(&context.wallet)?;
     }
     let file = WalletFile::create(&context.wallet, mark, keys, protection)?;
-    Ok(Wallet::new(file, params, print_events(&context.notices, "wallet"))?)
+    Ok(Wallet::new(file, params, print_events(&context.notices, "wallet"), CONTRACT_COMMANDS)?)
 }
 
 fn in_rows(words: &str) -> String {

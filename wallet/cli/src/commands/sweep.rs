@@ -20,6 +20,7 @@ use zeroize::Zeroizing;
 use super::Printed;
 use super::phrase::{self, ExtensionArgs};
 use super::transfers::{LeftInPolicy, Summary, send_transfers};
+use crate::advice::CONTRACT_COMMANDS;
 use crate::event_printer::print_events;
 use crate::options::{GapOption, Paying};
 use crate::person::file_or_person;
@@ -111,7 +112,7 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, online: &mut Onl
         false => None,
     };
     let events = print_events(&context.notices, &command_for(path));
-    let other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone(), events)?;
+    let other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone(), events, CONTRACT_COMMANDS)?;
     check_other(&other.account, wallet)?;
 
     // `--background` does not apply to the other wallet.

@@ -55,5 +55,5 @@ pub use notes::{NewLabels, note_payment, watch_payment};
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{AttemptRecord, LockedState, SyncedState, note_interrupted_wait, note_signature};
 pub(crate) use synced_state::{StoredAttempt, transfer_command};
-pub use wallet::{OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
+pub use wallet::{ContractCommands, OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
 pub use withheld::{WithheldCoins, WithheldReason, WithheldSum};

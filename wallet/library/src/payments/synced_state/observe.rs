@@ -15,7 +15,6 @@ use super::SyncedState;
 use super::merges::{forgotten_merges, recover_merges};
 use super::substitutes::blind_spots_of;
 use crate::payments::lookup::{ForeignHistory, fetch, find_rival, lock_of, successor_of};
-use crate::payments::wallet::contract_command;
 use crate::payments::{OnlineWallet, Result, WaitingError, Wallet};
 use crate::sources::{Nodes, read_coins};
 
@@ -60,8 +59,10 @@ impl SyncedState {
 }
 
 fn observe_book(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot, mut book: Book) -> Result<SyncedState> {
-    let contracts =
-        wallet.policies().filter_map(|known| Some((known.policy.hash(), contract_command(known)?))).collect();
+    let contracts = wallet
+        .policies()
+        .filter_map(|known| Some((known.policy.hash(), wallet.commands.for_policy(known)?.to_owned())))
+        .collect();
     let mut facts = Facts { now: UnixTime::now(), contracts, ..Facts::default() };
     let mut foreign = ForeignHistory::default();
     let mut view = build_view(wallet, nodes, &snapshot, &mut book, &mut facts, &mut foreign)?;

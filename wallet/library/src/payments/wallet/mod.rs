@@ -2,6 +2,7 @@
 //! chain, so they belong to the [`SyncedState`](super::SyncedState).
 
 mod addresses;
+mod contracts;
 mod policies;
 
 use tally_primitives::hash::Txid;
@@ -20,7 +21,8 @@ use crate::files::replace::FileLock;
 use crate::files::wallet_file::{FileError, WalletFile};
 use crate::sources::{LocalTestnet, Nodes};
 
-pub use policies::{OwnKey, POLICY_GAP, change_policy, channel_name, contract_command, swap_name};
+pub use contracts::{ContractCommands, change_policy, channel_name, swap_name};
+pub use policies::{OwnKey, POLICY_GAP};
 
 #[derive(Debug)]
 pub struct Wallet {
@@ -30,6 +32,7 @@ pub struct Wallet {
     /// The local testnet that it belongs to.
     pub testnet: Option<LocalTestnet>,
     pub(crate) events: EventSink,
+    pub(super) commands: ContractCommands,
     pub(super) chain: ChainData,
 }
 
@@ -41,20 +44,25 @@ pub struct OnlineWallet {
 
 impl Wallet {
     /// Fails if the file belongs to another network.
-    pub fn new(file: WalletFile, params: Params, events: EventSink) -> Result<Wallet> {
-        let mut wallet = Wallet::without_cache(file, params, events)?;
+    pub fn new(file: WalletFile, params: Params, events: EventSink, commands: ContractCommands) -> Result<Wallet> {
+        let mut wallet = Wallet::without_cache(file, params, events, commands)?;
         wallet.load_cache();
         Ok(wallet)
     }
 
     /// Knows only what the wallet file says, until [`Wallet::load_cache`].
-    pub fn without_cache(mut file: WalletFile, params: Params, events: EventSink) -> Result<Wallet> {
+    pub fn without_cache(
+        mut file: WalletFile,
+        params: Params,
+        events: EventSink,
+        commands: ContractCommands,
+    ) -> Result<Wallet> {
         network::check_mark(&file.mark, &params)?;
         file.enter(params.genesis_hash());
 
         let account = file.keys.account(CoinType::from(&params.address_prefix))?;
         let chain = ChainData::empty(&account, &params, events.clone());
-        Ok(Wallet { file, account, params, testnet: None, events, chain })
+        Ok(Wallet { file, account, params, testnet: None, events, commands, chain })
     }
 
     pub fn load_cache(&mut self) {
