@@ -19,15 +19,13 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_wallet_core::ledger::{ChangeSet, CoinStatus, confirmations, spends, spends_any};
-use tally_wallet_core::orders::{Answer, Attempt, Command, Fate, Place};
-use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount, size_without_inputs};
+use tally_wallet_core::orders::{Answer, Attempt, Fate, Place};
+use tally_wallet_core::plan::size_without_inputs;
 use tally_wallet_core::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until, describe, is_long, largest_input};
 
-use crate::events::WalletEvent;
 use crate::files::armour::ArmourError;
 use crate::payments::partial::PartialInput;
-use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
-use crate::payments::{LockedState, OnlineWallet, Result, SyncOptions, SyncedState, history};
+use crate::payments::{OnlineWallet, Result, SyncOptions, SyncedState, history};
 
 pub use taking::{Deadline, Rival, Stake, Taking};
 
@@ -174,52 +172,6 @@ impl OnlineWallet {
                 .describe(txid)
                 .is_ok_and(|info| info.place.is_some_and(|place| place.confirmations >= needed)),
         }
-    }
-
-    /// Signs a payment of `amount` into a contract and sends nothing.
-    ///
-    /// The payment always spends the largest coin. So if copies of a state file pay at the same moment on two machines, both spend this coin (a double
-    /// spend), and only one of the payments can ever be confirmed. For this, the sync must be older than the look that found the contract unpaid.
-    ///
-    /// So the payment often has change, even where other coins would match the amount. And if two copies of a wallet
-    /// fund different contracts at the same moment, one transaction is refused and its contract is cancelled.
-    pub fn fund(&mut self, synced: &LockedState, to: LockHash, amount: Amount) -> Result<Transaction> {
-        let snapshot = &synced.snapshot;
-        let mut coins = self.wallet.spendable(snapshot);
-        coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
-
-        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?;
-        pricing.exclude_strangers(synced);
-
-        let request = Request {
-            recipients: vec![Recipient { to, amount: SendAmount::Exactly(amount) }],
-            change_to: self.wallet.change_lock()?,
-            must_spend: coins.pop().into_iter().collect(),
-            ..Request::all_to(to, pricing.usual().rate, FeeLimit::UpTo(DEFAULT_MAX_FEE))
-        };
-        let planned = pricing.plan(&mut self.nodes, &request, &coins);
-        let priced = planned.map_err(|error| error.with_withheld(self.wallet.withheld(snapshot)))?;
-
-        if let Some(held_back) = priced.price.held_back(&priced.payment, &mut self.nodes) {
-            self.wallet.events.emit(WalletEvent::FundingHeldBack(held_back));
-        }
-        Ok(priced.payment.sign(&self.wallet.account, &self.wallet.params.genesis_hash())?)
-    }
-
-    /// Sends the funding of a swap or channel, or its fee bump, and returns that. `contract` is the command that
-    /// continues it.
-    pub fn send_funding(
-        &mut self,
-        synced: &mut LockedState,
-        funding: &Transaction,
-        contract: String,
-    ) -> Result<Transaction> {
-        let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
-
-        let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
-        let record = synced.prepare_finished(self, command, &funding)?;
-        synced.send_out(self, &record, &funding)?;
-        Ok(funding)
     }
 
     /// Remembers a contract in the wallet: the balance then shows its coins, and they can be reached without the state file.

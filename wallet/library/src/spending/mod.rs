@@ -12,7 +12,7 @@
 //! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
 //! node may have is in the wallet file, and the next `find_order` finds it there.
 //!
-//! Fee bumps and transfers are other ways to make a [`Plan`]. Each module imports only from those before it in this table.
+//! Fee bumps, transfers and the funding of a contract are other ways to make a [`Plan`]. Each module imports only from those before it in this table.
 //!
 //! | modules | what |
 //! |---|---|
@@ -23,9 +23,11 @@
 //! | `find_order`, `labels`, `select_coins`, `sending` | the steps |
 //! | `fee_bumping` | plans that replace a payment (RBF) or speed it up (CPFP) |
 //! | `transfers` | plans that pay this wallet itself: a sweep, or a merge of small coins |
+//! | `funding` | the payment into a swap or channel |
 
 mod fee_bumping;
 mod find_order;
+mod funding;
 mod instruction;
 mod labels;
 mod locked_wallet;

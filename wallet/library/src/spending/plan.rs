@@ -57,6 +57,8 @@ pub enum PlanKind {
     },
     /// A part of a sweep or of a merge.
     Transfer,
+    /// The payment into a swap or channel.
+    Funding,
 }
 
 pub struct PaymentDetails {
@@ -144,7 +146,7 @@ impl Plan {
     pub fn replaces(&self) -> Option<Txid> {
         match self.kind {
             PlanKind::Bump { original, .. } | PlanKind::Cancellation { original, .. } => Some(original),
-            PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer => None,
+            PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer | PlanKind::Funding => None,
         }
     }
 

@@ -7,7 +7,7 @@ use tally_wallet_core::orders::{Order, OrderError, OrderId, Status};
 use super::{LockedWallet, Plan};
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialTransaction;
-use crate::payments::{Result, StoredAttempt, SyncedState, WalletError};
+use crate::payments::{Result, StoredAttempt, SyncedState, Wallet, WalletError};
 
 /// A transaction that is only in memory.
 pub struct SignedPayment {
@@ -36,20 +36,25 @@ pub struct SentPayment {
     pub unanswered: Option<WalletError>,
 }
 
-impl LockedWallet {
+impl Plan {
     /// Each input signs the same hash: that of the transaction, the coins that it spends, and the network's genesis block.
-    pub fn sign(&self, plan: Plan) -> Result<SignedPayment> {
-        let wallet = &self.online.wallet;
+    pub(super) fn sign(self, wallet: &Wallet) -> Result<SignedPayment> {
         let genesis = wallet.params.genesis_hash();
 
-        if plan.is_draft() {
-            let transaction = plan.unsigned(wallet)?;
-            let partial = PartialTransaction::of(&transaction, &plan.payment.spent, genesis)?;
-            return Ok(SignedPayment { plan, transaction, partial: Some(partial) });
+        if self.is_draft() {
+            let transaction = self.unsigned(wallet)?;
+            let partial = PartialTransaction::of(&transaction, &self.payment.spent, genesis)?;
+            return Ok(SignedPayment { plan: self, transaction, partial: Some(partial) });
         }
 
-        let transaction = plan.payment.sign(plan.signer(wallet), &genesis)?;
-        Ok(SignedPayment { plan, transaction, partial: None })
+        let transaction = self.payment.sign(self.signer(wallet), &genesis)?;
+        Ok(SignedPayment { plan: self, transaction, partial: None })
+    }
+}
+
+impl LockedWallet {
+    pub fn sign(&self, plan: Plan) -> Result<SignedPayment> {
+        plan.sign(&self.online.wallet)
     }
 
     /// Whether the caller must ask the owner before [`Self::approve`]. A wallet that only watches signs nothing and sends

@@ -25,7 +25,7 @@ pub(super) fn question(plan: &Plan) -> &'static str {
         PlanKind::Bump { .. } => "Replace it?",
         PlanKind::Cancellation { is_child_only: true, .. } => "Replace only this transfer?",
         PlanKind::Cancellation { .. } => "Cancel the payment?",
-        PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer => "Send it?",
+        PlanKind::Payment(_) | PlanKind::SpeedUp { .. } | PlanKind::Transfer | PlanKind::Funding => "Send it?",
     }
 }
 
@@ -57,7 +57,7 @@ pub(super) fn of(context: &Context, plan: &Plan) -> String {
                 lines.push(format!("The node lacks that transaction, so this sends both, and pays order {order}."));
             }
         }
-        PlanKind::Transfer => lines.push(fee_line(payment, price)),
+        PlanKind::Transfer | PlanKind::Funding => lines.push(fee_line(payment, price)),
     }
 
     for Removed { txid, payer, .. } in plan.removal.transactions.iter().rev() {
