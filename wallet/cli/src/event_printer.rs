@@ -57,6 +57,9 @@ impl EventPrinter {
             WalletEvent::FundingBumpStored(txid) => {
                 self.notices.note(format_args!("the wallet has stored {txid} with the higher fee"));
             }
+            WalletEvent::AlreadyInMempool(txid) => {
+                self.notices.note(format_args!("the node already has {txid}, so this command makes no second payment"));
+            }
             WalletEvent::PoliciesNotSwept => {
                 self.notices.warning("the policies of the other wallet keep their coins: light mode cannot find them");
             }

@@ -48,6 +48,8 @@ pub enum WalletEvent {
     FundingHeldBack(HeldBack),
     /// The wallet has stored this version of a contract's funding, and leaves it to the contract whether it is sent.
     FundingBumpStored(Txid),
+    /// The node already has a finished transaction that the owner sends.
+    AlreadyInMempool(Txid),
     /// A sweep in light mode cannot find the coins under the other wallet's policies.
     PoliciesNotSwept,
     /// Nor can it find the change of closed payment channels.

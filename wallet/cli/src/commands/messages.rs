@@ -37,8 +37,7 @@ pub(crate) fn sign(context: &Context, options: &SignMessage) -> Result<Printed> 
     let mut wallet = context.open()?;
     let address = context.address_in(&options.address, &wallet.params)?;
     let own = wallet.key_of(address.lock)?.ok_or_else(|| ProgramError::NotOurs { address: address.clone() })?;
-    let key = wallet.secret_key(own)?;
-    let signature = messages::sign(&key, &bytes_of(&options.message)?);
+    let signature = wallet.sign_message(own, &bytes_of(&options.message)?)?;
     Ok(Printed::new(context, &json!({ "address": address, "signature": signature }), &signature))
 }
 

@@ -14,7 +14,6 @@ mod confirming;
 pub mod contracts;
 pub mod create;
 pub mod fee_bumping;
-mod finished;
 pub mod history;
 pub mod messages;
 pub mod names;

@@ -9,10 +9,11 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_process::tally::examples_in;
 use tally_wallet_core::ledger::{Label, saturating_sum};
-use tally_wallet_core::orders::{Event, Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
+use tally_wallet_core::orders::{Order, OrderId, OrderRef, Receipt, Review, SendAmount, Status};
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_library::payments::{LockedState, OrderHandling, SyncOptions, SyncedState, Wallet, few};
 use tally_wallet_library::sources::Scope;
+use tally_wallet_library::spending::{Abandonment, Consent, LockedWallet};
 
 use super::Printed;
 use crate::advice::advice_text;
@@ -228,18 +229,11 @@ fn text(orders: &[ShownOrder]) -> String {
 }
 
 pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
-    let mut online = context.online()?;
-    let mut synced = online.lock_and_sync(without_resending(context))?;
-    let id = synced.check_reference(options.order)?;
+    let mut wallet = LockedWallet::lock_and_sync(context.online()?, Consent::default(), without_resending(context))?;
+    let abandonment = wallet.plan_abandonment(options.order)?;
+    let Abandonment { order: id, status, .. } = abandonment;
 
-    // Only in memory, until the owner agrees.
-    synced.handle(Event::Abandon(id))?;
-    let review = synced.review();
-    let order = synced.book().order(id)?;
-    let status = review.status(order);
-
-    let alive = order.payments().filter(|attempt| !review.is_dead(attempt));
-    let may_confirm: Vec<String> = alive.map(|attempt| attempt.txid.to_string()).collect();
+    let may_confirm: Vec<String> = abandonment.may_confirm.iter().map(Txid::to_string).collect();
     let risk = match may_confirm.as_slice() {
         [] => "None of its transactions can confirm.".to_owned(),
         txids => format!(
@@ -248,8 +242,7 @@ pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
         ),
     };
     prompt::agree(&format!("{risk}\nAbandon order {id}?"), options.yes, "nothing was abandoned")?;
-    synced.check_still_waiting(&mut online, &synced.payments_of(&[id]))?;
-    synced.record(&mut online.wallet, Event::Abandon(id))?;
+    wallet.abandon(&abandonment)?;
 
     let text = format!("Order {id} is abandoned, and its coins are free. {}", if options.yes { &risk } else { "" });
     Ok(Printed::new(context, &json!({ "order": id, "status": status, "may_confirm": may_confirm }), text.trim_end()))

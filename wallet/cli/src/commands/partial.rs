@@ -13,26 +13,17 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
-use tally_wallet_core::keys::Keychain;
 use tally_wallet_core::keys::words::without_margins;
-use tally_wallet_core::ledger::OwnedCoin;
-use tally_wallet_core::orders::{SendRequest, Terms};
-use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Payment, Recipient, Request, SendAmount};
-use tally_wallet_core::policies::{Condition, KeyNames, PolicyUseError};
+use tally_wallet_core::orders::OrderError;
+use tally_wallet_core::plan::SendAmount;
+use tally_wallet_core::policies::{Condition, KeyNames};
 use tally_wallet_library::files::replace::{check_place, read_secret, write_atomically};
 use tally_wallet_library::files::wallet_file::{Closed, FileError};
-use tally_wallet_library::payments::partial::{
-    OpenCoins, PartialError, PartialInput, PartialTransaction, View, Viewer, open_coins,
-};
-use tally_wallet_library::payments::planner::{Conflicts, Planner};
-use tally_wallet_library::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Price, PricedPayment, Pricing};
-use tally_wallet_library::payments::{
-    Funds, OnlineWallet, SyncOptions, SyncedState, Wallet, WalletError, note_signature,
-};
+use tally_wallet_library::payments::partial::{PartialError, PartialTransaction, View, Viewer};
+use tally_wallet_library::payments::{OnlineWallet, Wallet, WalletError, list_txids};
 use tally_wallet_library::sources::{NodesError, Scope};
-use tally_wallet_library::spending::{NewTransaction, Payee, Warning};
+use tally_wallet_library::spending::{Delivery, FeeRequest, FinishedTransaction, Instruction, Payee};
 
-use super::finished::{Replacement, send_foreign, send_from};
 use super::paying::{fee_parts, warn};
 use super::{Printed, sent_in};
 use crate::formats::{self, first_line};
@@ -140,6 +131,13 @@ pub struct BroadcastPartial {
     pub finalise: FinalisePartial,
     #[command(flatten)]
     pub replacement: Replacement,
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Replacement {
+    /// Replace an unconfirmed transaction that spends the same coins: its recipient gets nothing
+    #[arg(long)]
+    pub replace: bool,
 }
 
 /// The longest file that is read, including the rest of a mail.
@@ -289,78 +287,38 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     read_output(&options.output)?;
     let mut online = context.online()?;
-    let terms = read_terms(context, options, &online.wallet.params)?;
-
-    let named =
-        |name: &String| online.wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() });
-    let policy = options.from.as_ref().map(named).transpose()?.map(|known| known.policy.clone());
-    let sync_options = SyncOptions { plain_send: Some(&terms), ..context.sync_options(Scope::Coins) };
-    let synced = online.sync(sync_options)?;
-    let OnlineWallet { mut wallet, mut nodes } = online;
-
-    // As with `send`, a cancelled payment that is made again or corrected must arrive only once.
-    if let Some(order) = synced.review().failed_cancellation(&terms) {
-        return Err(ProgramError::PaidAfterAll { order: synced.book().reference(order) });
-    }
-    let conflicts = Conflicts::of(&synced, &SendRequest { terms: terms.clone(), ..SendRequest::default() }, None);
-
-    let Funds { height, coins, withheld } = match &policy {
-        Some(policy) => {
-            Funds::of_policy(&wallet, &synced, &mut nodes, policy, &synced.payments_of(&conflicts.orders()))?
+    let instruction = Instruction {
+        payees: vec![read_payee(context, options, &online.wallet.params)?],
+        memo: options.memo.clone().unwrap_or_default(),
+        from: options.from.clone(),
+        fee: FeeRequest { rate: options.fee_rate, confirm_within: None, max_fee: options.max_fee },
+        ..Instruction::default()
+    };
+    let plan = match online.plan_partial(&instruction, options.way, context.sync_options(Scope::Coins)) {
+        // The usual hint names an option that this command lacks.
+        Err(WalletError::Undecided { source: OrderError::PaidAfterAll { .. }, order }) => {
+            return Err(ProgramError::PaidAfterAll { order });
         }
-        None => Funds::of_wallet(&wallet, &synced.snapshot),
+        planned => planned?,
     };
-    let change_policy = policy.map_or_else(|| wallet.account.policy(wallet.own_path(Keychain::Change)), Ok)?;
 
-    // The policies of the wallet's own coins differ only in their keys.
-    let height = height.next();
-    let OpenCoins { coins, input_size } = open_coins(coins, &change_policy, options.way, height)?;
-
-    let choice = options.fee_rate.map_or(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), FeeChoice::Rate);
-    let pricing = Pricing::ask(choice, &mut nodes)?;
-    let limit = FeeLimit::UpTo(options.max_fee.unwrap_or(DEFAULT_MAX_FEE));
-    let memo = options.memo.clone().unwrap_or_default().into_bytes();
-    let request = Request {
-        recipients: terms.recipients.clone(),
-        memo: memo.clone(),
-        input_size,
-        ..Request::all_to(change_policy.hash(), pricing.usual().rate, limit)
-    };
-    let mut planner = Planner { synced: &synced, ledger: wallet.ledger(), nodes: &mut nodes, pricing };
-    let priced =
-        planner.plan_conflicting(&conflicts, request, &coins).map_err(|error| error.with_withheld(withheld))?;
-
-    let PricedPayment { payment, price } = priced;
-    warn(context, &price.held_back(&payment, &mut nodes).map(Warning::HeldBack));
-    explain_payment(context, &synced, &terms, &payment, &price);
-
-    let input = |coin: &OwnedCoin| {
-        let policy = if options.from.is_some() { change_policy.clone() } else { wallet.account.policy(coin.path)? };
-        Ok(PartialInput::of(coin, policy))
-    };
-    let inputs = payment.spent.iter().map(input).collect::<Result<_, WalletError>>()?;
-    let partial = PartialTransaction::new(wallet.params.genesis_hash(), inputs, payment.outputs, memo)?;
-    Written::save(context, &mut wallet, partial, Some(height), &options.output)
-}
-
-/// Says what the signers cannot see in the transaction.
-fn explain_payment(context: &Context, synced: &SyncedState, terms: &Terms, payment: &Payment, price: &Price) {
-    if price.fee_for_parents() > Amount::ZERO {
-        context.notices.note(format_args!("the fee is for {}", fee_parts(payment, price).join(", ")));
+    // The signers cannot see any of this in the transaction.
+    warn(context, &plan.held_back);
+    if plan.price.fee_for_parents() > Amount::ZERO {
+        context.notices.note(format_args!("the fee is for {}", fee_parts(&plan.payment, &plan.price).join(", ")));
     }
+    warn(context, &plan.warnings);
 
-    let coins = Vec::from_iter(payment.spent.iter().map(|coin| coin.outpoint));
-    warn(context, &NewTransaction { order: None, terms, coins: &coins }.drafts_with_its_coins(synced, &[]));
+    Written::save(context, &mut online.wallet, plan.partial, Some(plan.height), &options.output)
 }
 
-fn read_terms(context: &Context, options: &CreatePartial, params: &Params) -> Result<Terms> {
+fn read_payee(context: &Context, options: &CreatePartial, params: &Params) -> Result<Payee> {
     let to = context.address_in(&options.address, params)?;
-    let requested = context.request_in(&options.address)?.amount;
-    if let Some(warning) = overridden_amount(&Payee { requested, ..Payee::new(to.clone(), options.amount) }) {
+    let payee = Payee { requested: context.request_in(&options.address)?.amount, ..Payee::new(to, options.amount) };
+    if let Some(warning) = overridden_amount(&payee) {
         context.notices.warning(warning);
     }
-
-    Ok(Terms::new(vec![Recipient { to: to.lock, amount: options.amount }], &params.address_prefix))
+    Ok(payee)
 }
 
 fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
@@ -381,8 +339,7 @@ fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
             return Err(PartialError::WrongSecret { file: path.clone() }.into());
         }
     }
-    wallet.sign_partial(&mut partial)?;
-    note_signature(&mut wallet, &partial.unsigned());
+    wallet.cosign(&mut partial)?;
 
     Ok(Written { is_known: true, ..Written::save(context, &mut wallet, partial, None, &options.output)? })
 }
@@ -399,7 +356,7 @@ fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
 }
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
-pub(super) fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(OnlineWallet, Transaction)> {
+fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(OnlineWallet, Transaction)> {
     let mut online = context.online()?;
     let mut partial = parse(&online.wallet, text)?;
     let transaction = match partial.finalise(None, way) {
@@ -447,8 +404,13 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             match context.open_without_asking() {
                 Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, options.replacement)?,
                 None => {
-                    let sent = send_foreign(context, &params, &mut nodes, &transaction, options.replacement);
-                    if matches!(sent, Ok(()) | Err(WalletError::Nodes(NodesError::Unanswered { .. }))) {
+                    let finished =
+                        FinishedTransaction { transaction: &transaction, may_replace: options.replacement.replace };
+                    let sent = finished.send_without_order(&params, &mut nodes);
+                    if let Ok(delivery) = &sent {
+                        note_delivery(context, transaction.txid(), delivery);
+                    }
+                    if matches!(sent, Ok(_) | Err(WalletError::Nodes(NodesError::Unanswered { .. }))) {
                         warn_if_closed(context);
                     }
                     sent?;
@@ -458,6 +420,27 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
         }
     };
     Ok(Printed { done: sent_in([txid]), ..Printed::new(context, &json!({ "txid": txid }), txid.to_string()) })
+}
+
+fn send_from(
+    context: &Context,
+    mut online: OnlineWallet,
+    transaction: &Transaction,
+    replacement: Replacement,
+) -> Result<()> {
+    let finished = FinishedTransaction { transaction, may_replace: replacement.replace };
+    let delivery =
+        finished.send(&mut online, context.sync_options(Scope::Coins), &|warnings| warn(context, warnings))?;
+    note_delivery(context, transaction.txid(), &delivery);
+    Ok(())
+}
+
+fn note_delivery(context: &Context, txid: Txid, delivery: &Delivery) {
+    context.notices.note(match delivery {
+        Delivery::Sent { replaced } if replaced.is_empty() => return,
+        Delivery::Sent { replaced } => format!("{txid} replaces {}", list_txids(replaced)),
+        Delivery::AlreadyConfirmed => format!("{txid} is already confirmed, so this command has made no new payment"),
+    });
 }
 
 fn warn_if_closed(context: &Context) {

@@ -285,13 +285,13 @@ impl ContractView {
     }
 
     /// The coin that pays `amount` although a transaction in the mempool spends it, and that transaction.
-    pub fn contested_payment(&self, amount: Amount) -> Option<&(PartialInput, Txid)> {
+    fn contested_payment(&self, amount: Amount) -> Option<&(PartialInput, Txid)> {
         self.contested.iter().find(|(coin, _)| coin.spent.value >= amount)
     }
 
     /// The coins to take back after the time lock, the largest first: all that are worth twice their fee, whoever paid them. If none is, the
     /// coin that pays `amount`.
-    pub fn to_take_back(&self, amount: Amount) -> Vec<PartialInput> {
+    fn to_take_back(&self, amount: Amount) -> Vec<PartialInput> {
         let is_worth_it = |coin: &&PartialInput| {
             let least = self.market.fee_for(2 * largest_input(&coin.policy)).checked_add(DUST_LIMIT);
             coin.height.is_some() && least.is_some_and(|least| coin.spent.value >= least)

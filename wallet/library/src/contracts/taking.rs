@@ -41,6 +41,13 @@ pub struct Taking {
     pub tip: Height,
 }
 
+impl ContractView {
+    /// Takes back the coins of a contract into which this side has paid `amount`.
+    pub fn refund(&self, amount: Amount) -> Taking {
+        Taking { coins: self.to_take_back(amount), rival: None, preimage: None, deadline: None, tip: self.tip }
+    }
+}
+
 impl Taking {
     pub fn value(&self) -> Amount {
         Amount::checked_sum(self.coins.iter().map(|coin| coin.spent.value)).unwrap_or_default()
@@ -78,7 +85,7 @@ impl OnlineWallet {
 
     /// Remembers a transaction that takes coins out of a contract. The chain shows it too, so it is sent even if the
     /// disk fails.
-    pub fn save_if_possible<T: ContractState>(&self, file: &StateFile<T>) {
+    pub(super) fn save_if_possible<T: ContractState>(&self, file: &StateFile<T>) {
         if let Err(error) = file.save() {
             self.wallet.events.emit(FileEvent::ContractNotSaved(error));
         }
@@ -178,7 +185,7 @@ impl OnlineWallet {
     }
 
     /// `None` if the transaction is not in the mempool.
-    pub fn waiting_entry(&mut self, txid: &Txid) -> Result<Option<MempoolEntry>> {
+    pub(super) fn waiting_entry(&mut self, txid: &Txid) -> Result<Option<MempoolEntry>> {
         Ok(known(self.nodes.ask(|node| node.mempool_entry(txid)))?)
     }
 

@@ -14,7 +14,7 @@ use super::{OwnKey, Result, SyncedState, Wallet, WalletError, WithheldCoins};
 use crate::sources::Nodes;
 
 #[derive(Clone, Debug)]
-pub struct Funds {
+pub(crate) struct Funds {
     pub height: Height,
     /// Coins that nodes and owner allow to be spent. Their own policy may still forbid it.
     pub coins: Vec<OwnedCoin>,
@@ -59,7 +59,7 @@ impl Funds {
 
 /// Coins that this wallet can spend alone: its own, or those of a policy.
 #[derive(Debug)]
-pub struct SpendableCoins {
+pub(crate) struct SpendableCoins {
     /// The policy's name and text.
     pub title: Option<String>,
     /// The coins that can be spent in the next block.
@@ -167,7 +167,7 @@ impl SpendableCoins {
 }
 
 /// Why a coin that the owner named is not spendable.
-pub fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: OutPoint) -> WalletError {
+pub(crate) fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: OutPoint) -> WalletError {
     let Some(coin) = snapshot.coins.iter().find(|coin| coin.outpoint == outpoint) else {
         return WalletError::NoSuchCoin { coin: outpoint };
     };

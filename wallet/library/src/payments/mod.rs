@@ -24,9 +24,9 @@
 //! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
 //! | `coins` | the coins that a payment may spend |
 //! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
-//! | [`planner`] | coin selection for a payment that must conflict with earlier ones |
+//! | `planner` | coin selection for a payment that must conflict with earlier ones |
 //! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
-//! | [`replacement`] | plans the transaction that replaces it (RBF) |
+//! | `replacement` | plans the transaction that replaces it (RBF) |
 //! | [`removal`] | the later payments that a replacement removes, and a way to pay more that removes none |
 
 mod chain_data;
@@ -38,22 +38,23 @@ mod lists;
 mod lookup;
 mod notes;
 pub mod partial;
-pub mod planner;
+pub(crate) mod planner;
 pub mod pricing;
 pub mod removal;
-pub mod replacement;
+pub(crate) mod replacement;
 mod sync;
 mod synced_state;
 pub mod unconfirmed;
 mod wallet;
 mod withheld;
 
-pub use coins::{Funds, SpendableCoins, why_not_spendable};
+pub(crate) use coins::{Funds, SpendableCoins, why_not_spendable};
 pub use error::{NextStep, Result, WaitingError, WalletError};
 pub use lists::{few, list_txids};
-pub use notes::{NewLabels, note_payment, watch_payment};
+pub use notes::note_payment;
+pub(crate) use notes::{NewLabels, watch_payment};
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
-pub use synced_state::{AttemptRecord, LockedState, SyncedState, note_interrupted_wait, note_signature};
-pub(crate) use synced_state::{StoredAttempt, transfer_command};
+pub(crate) use synced_state::{AttemptRecord, StoredAttempt, transfer_command};
+pub use synced_state::{LockedState, SyncedState, note_interrupted_wait};
 pub use wallet::{ContractCommands, OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
 pub use withheld::{WithheldCoins, WithheldReason, WithheldSum};

@@ -77,14 +77,14 @@ pub fn note_payment(wallet: &mut Wallet, nodes: &mut Nodes, txid: &Txid) {
 }
 
 /// Keeps a payment from others in the wallet file, so that a later sync can tell whether it was replaced or lost.
-pub fn watch_payment(wallet: &mut Wallet, transaction: Transaction) {
+pub(crate) fn watch_payment(wallet: &mut Wallet, transaction: Transaction) {
     let noted = BTreeMap::from([(transaction.txid(), Some(NotedPayment { time: UnixTime::now(), transaction }))]);
     wallet.file.remember(&ChangeSet { noted, ..ChangeSet::default() });
 }
 
 /// The labels of a transaction that is not signed yet.
 #[derive(Debug, Default)]
-pub struct NewLabels {
+pub(crate) struct NewLabels {
     pub transaction: Option<Label>,
     /// By the index of the output.
     pub outputs: BTreeMap<u32, Label>,

@@ -223,7 +223,7 @@ impl PartialTransaction {
     }
 
     /// The caller has shown the transaction to its owner.
-    pub fn sign(&mut self, key: &SecretKey) -> Result<(), PartialError> {
+    pub(crate) fn sign(&mut self, key: &SecretKey) -> Result<(), PartialError> {
         let public = key.public_key();
         if !self.keys().contains(&public) {
             return Err(PartialError::NotMine);
@@ -309,14 +309,14 @@ fn allowed_ways(policy: &SpendingPolicy, number: Option<usize>) -> Result<Vec<Wa
 
 /// Coins that no time lock holds.
 #[derive(Debug)]
-pub struct OpenCoins {
+pub(crate) struct OpenCoins {
     pub coins: Vec<OwnedCoin>,
     /// For the largest way that is open, so that the fee is enough whichever the signers take.
     pub input_size: usize,
 }
 
 /// The coins of a policy that can be spent at this height, in any way or in the one with this number.
-pub fn open_coins(
+pub(crate) fn open_coins(
     coins: Vec<OwnedCoin>,
     policy: &SpendingPolicy,
     way: Option<usize>,

@@ -9,7 +9,7 @@ use super::pricing::{PricedPayment, Pricing};
 use super::{Result, SyncedState, WalletError};
 use crate::sources::Nodes;
 
-pub struct Planner<'a> {
+pub(crate) struct Planner<'a> {
     pub synced: &'a SyncedState,
     pub ledger: &'a Ledger,
     pub nodes: &'a mut Nodes,
@@ -77,7 +77,7 @@ impl Planner<'_> {
 
 /// The orders whose payments must not confirm together with a new transaction.
 #[derive(Debug)]
-pub struct Conflicts {
+pub(crate) struct Conflicts {
     /// The cancelled orders that it repeats or corrects.
     pub cancelled: Vec<OrderId>,
     /// Its own order, unless it begins one.

@@ -1,4 +1,4 @@
-//! What a transaction must pay, counted as miners do. Every command that pays asks [`Pricing::price`].
+//! What a transaction must pay, counted as miners do. Every command that pays asks `Pricing::price`.
 //!
 //! A miner can take a transaction only together with its unconfirmed ancestors, and only if all of them fit into the
 //! block. So the fee depends on the coins that it spends, and the fee rate on its size.
@@ -35,7 +35,7 @@ const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
 const ESTIMATE_STEP: FeeRate = FeeRate::from_notches_per_kilobyte(100);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FeeChoice {
+pub(crate) enum FeeChoice {
     /// The transaction's own rate.
     Rate(FeeRate),
     /// The node's estimate for a confirmation within this many blocks.
@@ -51,7 +51,7 @@ enum PaysFor {
 
 /// The fee market, as one command sees it.
 #[derive(Clone, Debug)]
-pub struct Pricing {
+pub(crate) struct Pricing {
     /// For a payment of the usual size.
     rate: FeeRate,
     larger: Vec<SizeStep>,
@@ -85,7 +85,7 @@ pub struct Price {
     pub unpaid: Parents,
 }
 
-pub struct PricedPayment {
+pub(crate) struct PricedPayment {
     pub payment: Payment,
     pub price: Price,
 }
@@ -370,7 +370,7 @@ pub fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Resu
 }
 
 /// The lowest rate that the node or the peers accept now.
-pub fn minimum_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
+pub(crate) fn minimum_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
     match nodes.light_client() {
         Some(client) => Ok(client.min_fee_rate()),
         None => Ok(nodes.ask(|node| node.mempool_info())?.mempoolminfee),
@@ -378,7 +378,7 @@ pub fn minimum_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
 }
 
 /// The extra rate that a replacement pays for its own bytes.
-pub fn incremental_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
+pub(crate) fn incremental_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
     match nodes.light_client() {
         Some(_) => Ok(USUAL_INCREMENT),
         None => Ok(nodes.ask(|node| node.mempool_info())?.incrementalrelayfee),
@@ -386,12 +386,12 @@ pub fn incremental_rate(nodes: &mut Nodes) -> Result<FeeRate, NodesError> {
 }
 
 /// The lowest rate that miners would notice as a raise.
-pub fn step_above(paid: FeeRate, step: FeeRate) -> FeeRate {
+pub(crate) fn step_above(paid: FeeRate, step: FeeRate) -> FeeRate {
     FeeRate::from_notches_per_kilobyte(paid.to_notches_per_kilobyte().saturating_add(step.to_notches_per_kilobyte()))
 }
 
 /// The unconfirmed transactions that have made these coins.
-pub fn parents_of<'a>(coins: impl IntoIterator<Item = &'a OwnedCoin>) -> Vec<Txid> {
+pub(crate) fn parents_of<'a>(coins: impl IntoIterator<Item = &'a OwnedCoin>) -> Vec<Txid> {
     coins.into_iter().filter(|coin| coin.height.is_none()).map(|coin| coin.outpoint.txid).collect()
 }
 

@@ -102,7 +102,7 @@ impl Removal {
 
 /// The attempts in the mempool that spend one of a new transaction's `coins`. A `send` from a policy may take the coins
 /// of the payment that it repeats.
-pub fn replaced_by(synced: &SyncedState, coins: &BTreeSet<OutPoint>) -> Vec<Txid> {
+pub(crate) fn replaced_by(synced: &SyncedState, coins: &BTreeSet<OutPoint>) -> Vec<Txid> {
     let attempts = synced.book().attempts().map(|attempt| attempt.txid);
     let waiting = attempts.filter(|txid| synced.view().places.get(txid) == Some(&Place::Mempool));
     waiting.filter(|txid| synced.book().graph().inputs(txid).any(|coin| coins.contains(&coin))).collect()

@@ -19,7 +19,7 @@ use crate::sources::Nodes;
 
 /// An unconfirmed payment that this wallet can replace.
 #[derive(Debug)]
-pub struct Replaceable {
+pub(crate) struct Replaceable {
     pub payment: WaitingPayment,
     pub is_cancellation: bool,
     pub to_beat: ToBeat,
@@ -32,13 +32,13 @@ pub struct Replaceable {
     max_to: Option<LockHash>,
 }
 
-pub struct BumpOptions {
+pub(crate) struct BumpOptions {
     pub limit: FeeLimit,
     /// Whether the fee may come from a recipient's amount.
     pub from_payment: bool,
 }
 
-pub struct PlannedBump {
+pub(crate) struct PlannedBump {
     pub priced: PricedPayment,
     /// In the order of the payment's amounts.
     pub recipients: Vec<LockHash>,

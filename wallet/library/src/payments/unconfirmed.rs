@@ -17,7 +17,7 @@ use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
 
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
-pub struct WaitingPayment {
+pub(crate) struct WaitingPayment {
     pub txid: Txid,
     pub transaction: Transaction,
     /// `None` if the node has forgotten the payment, and only the wallet knows it.
@@ -160,7 +160,7 @@ pub struct SpedUpPayment {
 
 /// The unconfirmed payments that `child` spends from, directly or through other transfers within the wallet. Empty
 /// unless it is such a transfer itself.
-pub fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<SpedUpPayment>> {
+pub(crate) fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<SpedUpPayment>> {
     let OnlineWallet { wallet, nodes } = online;
     let mut waiting: BTreeSet<Txid> = synced.snapshot.waiting.iter().map(|record| record.txid).collect();
     waiting.extend(synced.review().unsent());

@@ -2,6 +2,7 @@
 
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
+use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_wallet_core::ledger::{Label, saturating_sum, sum};
@@ -11,7 +12,7 @@ use tally_wallet_core::policies::PolicyUseError;
 
 use super::LockedWallet;
 use crate::payments::pricing::FeeChoice;
-use crate::payments::{Funds, OnlineWallet, Result};
+use crate::payments::{Funds, OnlineWallet, Result, Wallet};
 
 #[derive(Debug, Default)]
 pub struct Instruction {
@@ -77,17 +78,19 @@ impl Instruction {
         Terms::new(recipients.collect(), &params.address_prefix)
     }
 
+    /// `None` if the wallet's own coins pay.
+    pub(super) fn policy<'a>(&self, wallet: &'a Wallet) -> Result<Option<&'a SpendingPolicy>> {
+        let Some(name) = &self.from else { return Ok(None) };
+        let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
+        Ok(Some(&known.policy))
+    }
+
     /// The part that an order keeps.
     pub(super) fn to_request(&self, locked: &mut LockedWallet) -> Result<SendRequest> {
         let OnlineWallet { wallet, nodes } = &mut locked.online;
         let terms = self.terms(&wallet.params);
 
-        let policy = match &self.from {
-            Some(name) => {
-                Some(&wallet.policy_named(name).ok_or(PolicyUseError::Unknown { name: name.clone() })?.policy)
-            }
-            None => None,
-        };
+        let policy = self.policy(wallet)?;
         let from = policy.map(|policy| policy.hash());
         let mut options = Options { memo: self.memo.clone(), label: self.label.clone(), from, balances: None };
 

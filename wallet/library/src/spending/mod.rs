@@ -12,7 +12,8 @@
 //! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
 //! node may have is in the wallet file, and the next `find_order` finds it there.
 //!
-//! Fee bumps, transfers and the funding of a contract are other ways to make a [`Plan`]. Each module imports only from those before it in this table.
+//! Fee bumps, transfers and the funding of a contract are other ways to make a [`Plan`]. Each module imports only
+//! from those before it in this table.
 //!
 //! | modules | what |
 //! |---|---|
@@ -24,24 +25,32 @@
 //! | `fee_bumping` | plans that replace a payment (RBF) or speed it up (CPFP) |
 //! | `transfers` | plans that pay this wallet itself: a sweep, or a merge of small coins |
 //! | `funding` | the payment into a swap or channel |
+//! | `partial`, `finished` | a transaction for several signers; sends one that was signed earlier or elsewhere |
+//! | `abandon` | ends an order without a transaction |
 
+mod abandon;
 mod fee_bumping;
 mod find_order;
+mod finished;
 mod funding;
 mod instruction;
 mod labels;
 mod locked_wallet;
+mod partial;
 mod plan;
 mod select_coins;
 mod sending;
 mod transfers;
 mod warnings;
 
+pub use abandon::Abandonment;
 pub use fee_bumping::{CancelStep, Original, RemakeEvent, Withdrawal};
 pub use find_order::{FoundOrder, Question, UnpaidOrder};
+pub use finished::{Delivery, FinishedTransaction};
 pub use instruction::{FeeRequest, Instruction, Payee};
 pub use locked_wallet::{Consent, LockedWallet};
+pub use partial::PartialPlan;
 pub use plan::{EarlierPayment, PaymentDetails, Plan, PlanKind, Remake};
 pub use sending::{ApprovedPayment, SentPayment, SignedPayment, StoredPayment};
 pub use transfers::{Holding, HoldingReason, SweepSource, TransferPlans};
-pub use warnings::{NewTransaction, Warning};
+pub use warnings::Warning;

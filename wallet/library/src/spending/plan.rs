@@ -12,7 +12,8 @@ use tally_wallet_core::orders::{Command, OrderId};
 use tally_wallet_core::plan::{OtherKeys, Payment, Signer};
 use tally_wallet_core::policies::UnixTime;
 
-use super::{LockedWallet, NewTransaction, Payee, Warning};
+use super::warnings::NewTransaction;
+use super::{LockedWallet, Payee, Warning};
 use crate::payments::pricing::{Price, PricedPayment};
 use crate::payments::removal::{Removal, Removed, replaced_by};
 use crate::payments::{AttemptRecord, Result, Wallet, WithheldSum, transfer_command};

@@ -51,7 +51,7 @@ pub enum Warning {
 
 impl Warning {
     /// One for each removed payment that the wallet does not make again, parents first.
-    pub fn of_removal(
+    pub(crate) fn of_removal(
         synced: &SyncedState,
         removal: &Removal,
         replaced: &[Txid],
@@ -73,7 +73,7 @@ impl Warning {
 }
 
 /// A transaction that is about to be sent, or to be handed to its signers.
-pub struct NewTransaction<'a> {
+pub(crate) struct NewTransaction<'a> {
     /// `None` if the wallet stores no order for it.
     pub order: Option<OrderId>,
     pub terms: &'a Terms,

@@ -13,6 +13,7 @@ use tally_wallet_core::policies::blocks_until;
 use super::{ChannelState, Side, paid_to};
 use crate::contracts::{Deadline, Taking, closing_blocks, is_too_late};
 use crate::events::ChannelEvent;
+use crate::files::state_file::StateFile;
 use crate::payments::partial::PartialInput;
 use crate::payments::{
     LockedState, OnlineWallet, OrderHandling, Result, SyncOptions, SyncedState, Wallet, channel_name,
@@ -140,6 +141,16 @@ impl OnlineWallet {
         Ok(closing.transaction)
     }
 
+    /// The transaction that closes a channel. The first call signs it, and saves it in the state file. `None` before the first
+    /// payment.
+    pub fn prepare_closing(&mut self, file: &mut StateFile<ChannelState>) -> Result<Option<Transaction>> {
+        if file.state.last.is_none() && file.state.latest.is_some() {
+            file.state.last = self.wallet.sign_closing(&file.state)?;
+            self.save_if_possible(file);
+        }
+        Ok(file.state.last.clone())
+    }
+
     /// The payer has signed the fee of a closing long ago. This pays for it with a child, unless it pays enough.
     pub fn add_child(&mut self, closing: &Transaction, payout: LockHash, refund_height: Height, tip: Height) {
         let deadline = Deadline { left: blocks_until(refund_height, tip), window: closing_blocks(&self.wallet.params) };
@@ -154,7 +165,7 @@ impl OnlineWallet {
 
 impl Wallet {
     /// Adds the receiver's signature to the newest payment of a channel. `None` before the first payment.
-    pub fn sign_closing(&mut self, state: &ChannelState) -> Result<Option<Transaction>> {
+    fn sign_closing(&mut self, state: &ChannelState) -> Result<Option<Transaction>> {
         let Some(mut payment) = state.latest.clone() else { return Ok(None) };
         self.sign_partial(&mut payment)?;
         Ok(Some(payment.finalise(None, None)?))

@@ -7,6 +7,7 @@
 //! the same one. [`next_step`] decides what is due from what the chain shows. It knows neither nodes nor wallets.
 
 mod closing;
+mod paying;
 
 use std::path::PathBuf;
 
@@ -23,8 +24,10 @@ use tally_wallet_core::policies::ways;
 use super::{ContractError, ContractView, Setback, replacement_pays};
 use crate::files::armour::{self, ArmourError, Kind};
 use crate::files::state_file::{ContractState, Owner};
-use crate::payments::change_policy;
 use crate::payments::partial::{PartialError, PartialInput, PartialTransaction};
+use crate::payments::{change_policy, channel_name};
+
+pub use paying::ChannelPayment;
 
 /// What the payer sends when the channel is open.
 const OPENING: Kind = Kind { title: "PAYMENT CHANNEL", version: 3 };
@@ -74,6 +77,15 @@ impl Terms {
 
     pub fn change(&self) -> SpendingPolicy {
         change_policy(self.payer)
+    }
+
+    /// The wallet's name for the channel's policy.
+    pub fn name(&self) -> String {
+        channel_name(&self.policy().hash())
+    }
+
+    pub fn change_name(&self) -> String {
+        format!("{}-change", self.name())
     }
 
     /// The encoded size of the last transaction, with both outputs.

@@ -17,7 +17,7 @@ use tally_primitives::transaction::{DUST_LIMIT, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::policies::blocks_until;
 
-use super::taking::Deadline;
+use super::taking::{Deadline, Rival, Taking};
 use super::{ContractError, ContractView, Setback, replacement_pays};
 use crate::files::armour::Kind;
 use crate::files::state_file::{ContractState, Owner};
@@ -255,6 +255,17 @@ pub fn blocks_needed(second_left: u32, first: &Chain, second: &Chain) -> u32 {
 pub fn claim_deadline(state: &SwapState, get: &Chain) -> Deadline {
     let left = blocks_until(state.sides()[1].refund_height, get.view.tip);
     Deadline { left, window: 2 * get.margin }
+}
+
+/// Takes the partner's payment, also against their unconfirmed refund. `None` if the contract lacks it.
+pub fn plan_claim(state: &SwapState, get: &Chain, secret: Preimage) -> Option<Taking> {
+    let view = &get.view;
+    let amount = state.sides()[1].amount;
+    let contested = view.contested_payment(amount).map(|(coin, rival)| (coin, Some(Rival::Theirs(*rival))));
+    let (coin, rival) = view.payment(amount).map(|coin| (coin, None)).or(contested)?;
+
+    let deadline = Some(claim_deadline(state, get));
+    Some(Taking { coins: vec![coin.clone()], rival, preimage: Some(secret), deadline, tip: view.tip })
 }
 
 /// `give` is the chain of this side's payment, `get` that of the partner's.

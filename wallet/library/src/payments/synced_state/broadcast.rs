@@ -32,7 +32,7 @@ pub type Refusals = BTreeMap<Txid, NodesError>;
 
 /// What the wallet file keeps beside the transaction of a new attempt. [`Signed`] explains most fields.
 #[derive(Debug)]
-pub struct AttemptRecord {
+pub(crate) struct AttemptRecord {
     pub command: Command,
     pub circumstances: Circumstances,
     pub fee: Amount,
@@ -101,7 +101,7 @@ impl LockedState {
     }
 
     /// Makes the record of a transaction that was signed earlier or elsewhere.
-    pub fn prepare_finished(
+    pub(crate) fn prepare_finished(
         &mut self,
         online: &mut OnlineWallet,
         command: Command,
@@ -116,7 +116,7 @@ impl LockedState {
     }
 
     /// Shows `look` the state as it would be with this attempt, and the attempt's order. Fails if the orders forbid it.
-    pub fn try_out<T>(
+    pub(crate) fn try_out<T>(
         &mut self,
         record: &AttemptRecord,
         transaction: &Transaction,
@@ -188,7 +188,7 @@ impl LockedState {
     }
 
     /// Stores an attempt, then broadcasts it.
-    pub fn send_out(
+    pub(crate) fn send_out(
         &mut self,
         online: &mut OnlineWallet,
         record: &AttemptRecord,

@@ -17,6 +17,7 @@ use crate::events::FileEvent;
 use crate::files::archive::PART_SIZE;
 use crate::files::replace::FileLock;
 use crate::files::wallet_file::{FileError, LOCK_PATIENCE, WalletFile};
+use crate::payments::partial::PartialTransaction;
 use crate::payments::{Result, Wallet};
 use crate::sources::Nodes;
 
@@ -81,13 +82,13 @@ impl LockedState {
     }
 
     /// Changes the orders in memory. See [`Book::handle`].
-    pub fn handle(&mut self, event: Event) -> Result<Vec<Effect>, OrderError> {
+    pub(crate) fn handle(&mut self, event: Event) -> Result<Vec<Effect>, OrderError> {
         self.synced.book.handle(&mut self.synced.view, event)
     }
 
     /// The order with this transaction. A transaction that another copy of the wallet has made gets a new order, in
     /// memory.
-    pub fn import(&mut self, transaction: &Transaction, terms: Terms, answer: Answer) -> Result<OrderId> {
+    pub(crate) fn import(&mut self, transaction: &Transaction, terms: Terms, answer: Answer) -> Result<OrderId> {
         self.handle(Event::Import { transaction: transaction.clone(), terms, time: UnixTime::now(), answer })?;
         Ok(self.book.order_with(&transaction.txid()).map(Order::id).expect("the book has imported it"))
     }
@@ -98,13 +99,13 @@ impl LockedState {
     }
 
     /// Handles an event whose only effect is to store the orders.
-    pub fn record(&mut self, wallet: &mut Wallet, event: Event) -> Result<()> {
+    pub(crate) fn record(&mut self, wallet: &mut Wallet, event: Event) -> Result<()> {
         self.handle(event)?;
         Ok(self.store(wallet, &ChangeSet::default())?)
     }
 
     /// Stores the orders together with other changes, or neither.
-    pub fn store(&mut self, wallet: &mut Wallet, changes: &ChangeSet) -> Result<(), FileError> {
+    pub(crate) fn store(&mut self, wallet: &mut Wallet, changes: &ChangeSet) -> Result<(), FileError> {
         let lock = self.lock.as_ref().ok_or(FileError::Locked { path: wallet.file.path.clone(), owner: None })?;
 
         // If the archive fails, the wallet file keeps the receipts.
@@ -162,9 +163,18 @@ fn change_stored_orders(
     file.commit(&lock, |state| change(&mut state.book))
 }
 
-/// Call this before a signature leaves the wallet, so that no sync sends a payment again that the transaction cancels.
-/// Signing needs no writable file, so a failure is only reported.
-pub fn note_signature(wallet: &mut Wallet, signed: &Transaction) {
+impl Wallet {
+    /// Adds this wallet's signatures to a transaction that the owner has seen, and that then leaves the wallet.
+    pub fn cosign(&mut self, partial: &mut PartialTransaction) -> Result<()> {
+        self.sign_partial(partial)?;
+        note_signature(self, &partial.unsigned());
+        Ok(())
+    }
+}
+
+/// No sync may send a payment again that the signed transaction cancels. Signing needs no writable file, so a failure is
+/// only reported.
+fn note_signature(wallet: &mut Wallet, signed: &Transaction) {
     // Other commands may have paid while the owner read the question.
     let _ = wallet.file.refresh();
     let policies = wallet.file.state().policies.clone();

@@ -28,10 +28,9 @@ use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 
-pub use broadcast::AttemptRecord;
 pub(super) use broadcast::Refusals;
-pub(crate) use broadcast::{StoredAttempt, transfer_command};
-pub use locked::{LockedState, note_interrupted_wait, note_signature};
+pub(crate) use broadcast::{AttemptRecord, StoredAttempt, transfer_command};
+pub use locked::{LockedState, note_interrupted_wait};
 pub(super) use observe::observe;
 
 /// A wallet's coins and orders, as of one sync. Its orders can only be read.
@@ -64,7 +63,7 @@ impl SyncedState {
     }
 
     /// The orders before the sync reported their status changes: what the owner knew when they typed the command.
-    pub fn earlier_book(&self) -> &Book {
+    pub(crate) fn earlier_book(&self) -> &Book {
         &self.earlier_book
     }
 
@@ -109,7 +108,7 @@ impl SyncedState {
     }
 
     /// A higher fee makes a paused order pay after all, so it needs the same care as `retry`.
-    pub fn refuse_if_paid_otherwise(&self, attempt: &Txid) -> Result<()> {
+    pub(crate) fn refuse_if_paid_otherwise(&self, attempt: &Txid) -> Result<()> {
         let review = self.review();
         if let Some(order) = self.book.order_with(attempt)
             && review.status(order).needs_attempt()
@@ -132,14 +131,14 @@ impl SyncedState {
     }
 
     /// A node accepts the replacement of an attempt only if it has the transactions that the attempt spends from.
-    pub fn node_has_parents(&self, attempt: &Txid) -> bool {
+    pub(crate) fn node_has_parents(&self, attempt: &Txid) -> bool {
         let graph = self.book.graph();
         self.view.has(attempt)
             || graph.inputs(attempt).all(|coin| self.view.has(&coin.txid) || !graph.contains(&coin.txid))
     }
 
     /// Whether all coins of an attempt belong to this wallet or to its policies. Those of a sweep do not.
-    pub fn spends_own_coins(&self, wallet: &Wallet, attempt: &Txid) -> bool {
+    pub(crate) fn spends_own_coins(&self, wallet: &Wallet, attempt: &Txid) -> bool {
         let Some(transaction) = self.book.graph().get(attempt) else { return false };
         transaction.inputs.iter().all(|input| wallet.is_mine_or_policy(&input.witness.policy.hash()))
     }

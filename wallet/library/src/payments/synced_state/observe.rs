@@ -31,7 +31,7 @@ pub fn observe(wallet: &mut Wallet, nodes: &mut Nodes, snapshot: Snapshot) -> Re
 impl SyncedState {
     /// Call this after a question: blocks have come while it was open. Fails if one of these transactions has been
     /// confirmed or replaced since the sync, or if a block has what it was meant to replace.
-    pub fn check_still_waiting(&self, online: &mut OnlineWallet, txids: &[Txid]) -> Result<()> {
+    pub(crate) fn check_still_waiting(&self, online: &mut OnlineWallet, txids: &[Txid]) -> Result<()> {
         let OnlineWallet { wallet, nodes } = online;
         let find_confirmed = |synced: &SyncedState, wallet: &Wallet, txid: Txid| {
             if synced.is_confirmed(wallet, &txid) { Some(txid) } else { synced.review().confirmed_original(txid) }

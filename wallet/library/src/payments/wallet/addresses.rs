@@ -140,12 +140,12 @@ impl Wallet {
     /// The lock for a payment from this wallet to itself. It was never shown before. Storing the payment, or
     /// [`Wallet::mark_given_out`], marks it as given out. If another copy of the wallet would not look that far, it is
     /// an older address.
-    pub fn own_lock(&mut self) -> Result<LockHash> {
+    pub(crate) fn own_lock(&mut self) -> Result<LockHash> {
         Ok(self.chain.addresses.lock(self.own_path(Keychain::Receive))?)
     }
 
     /// Marks the addresses that a transaction pays as given out, so that nobody else is asked to pay there.
-    pub fn mark_given_out(&mut self, transaction: &Transaction) -> Result<()> {
+    pub(crate) fn mark_given_out(&mut self, transaction: &Transaction) -> Result<()> {
         self.derive_to(0)?;
         self.file.remember(&self.given_out_by(transaction));
         Ok(())
@@ -181,7 +181,7 @@ impl Wallet {
         Ok(address)
     }
 
-    pub fn change_lock(&mut self) -> Result<LockHash> {
+    pub(crate) fn change_lock(&mut self) -> Result<LockHash> {
         Ok(self.chain.addresses.lock(self.own_path(Keychain::Change))?)
     }
 

@@ -6,7 +6,7 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::keys::{PublicKey, SecretKey};
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::units::{Amount, Height};
-use tally_wallet_core::keys::{KeyPath, Keychain, KeysError};
+use tally_wallet_core::keys::{KeyPath, Keychain, KeysError, messages};
 use tally_wallet_core::ledger::{ChangeSet, KnownPolicy, OwnedCoin, sum};
 use tally_wallet_core::policies::{KeyNames, ME, NamedPolicy, keys_of};
 
@@ -84,15 +84,19 @@ impl Wallet {
         Ok(())
     }
 
-    pub fn secret_key(&self, key: OwnKey) -> Result<SecretKey, KeysError> {
+    pub(crate) fn secret_key(&self, key: OwnKey) -> Result<SecretKey, KeysError> {
         match key {
             OwnKey::Policy(index) => self.account.policy_secret_key(index),
             OwnKey::Address(path) => self.account.secret_key(path),
         }
     }
 
+    pub fn sign_message(&self, key: OwnKey, message: &[u8]) -> Result<String, KeysError> {
+        Ok(messages::sign(&self.secret_key(key)?, message))
+    }
+
     /// Signs with all keys of this wallet that the transaction asks for, and returns their number. The caller has shown the transaction to the owner.
-    pub fn sign_partial(&mut self, partial: &mut PartialTransaction) -> Result<usize> {
+    pub(crate) fn sign_partial(&mut self, partial: &mut PartialTransaction) -> Result<usize> {
         let own = self.recognise(partial)?;
         for place in own.values() {
             partial.sign(&self.secret_key(*place)?)?;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
-use steps::{Channel, remember_change, remember_contract};
+use steps::Channel;
 use tally_primitives::hash::Txid;
 use tally_primitives::keys::PublicKey;
 use tally_primitives::params::Params;
@@ -17,7 +17,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
 use tally_wallet_core::ledger::confirmations;
-use tally_wallet_core::plan::{ABSURD_RATE, PaymentError};
+use tally_wallet_core::plan::PaymentError;
 use tally_wallet_core::policies::blocks_until;
 use tally_wallet_library::contracts::channel::{ChannelState, OpenChannel, Side, Terms};
 use tally_wallet_library::contracts::{
@@ -25,7 +25,7 @@ use tally_wallet_library::contracts::{
 };
 use tally_wallet_library::files::state_file::{StateFile, StateFileError, check_free, relative};
 use tally_wallet_library::payments::partial::PartialTransaction;
-use tally_wallet_library::payments::{OnlineWallet, Wallet, channel_name};
+use tally_wallet_library::payments::{OnlineWallet, Wallet};
 use tally_wallet_library::sources::Scope;
 
 use super::{Contract, OpenWallet, command_with};
@@ -201,7 +201,7 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     // In this order: a channel that cannot be paid leaves no policy behind.
     let mut synced = online.lock_and_sync(context.sync_options(Scope::Coins))?;
     let funding = online.fund(&synced, policy.hash(), terms.capacity)?;
-    online.remember(&channel_name(&policy.hash()), &policy)?;
+    online.remember(&terms.name(), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
     let state = ChannelState {
@@ -273,7 +273,7 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     state.funding = Some(online.nodes.raw_transaction(&state.channel.coin.txid)?);
     let _lock = online.wallet.lock()?;
     let file = write_down(context, &options.state, state, &view, &online.wallet)?;
-    remember_contract(&mut online, &file.state.channel.terms)?;
+    online.remember_channel(&file.state.channel.terms)?;
     Channel::new(context, file, OpenWallet::holding(context, online)).shown("open", view.tip, None)
 }
 
@@ -310,36 +310,13 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
     let state = &mut channel.file.state;
     let with_amount = |amount| state.paid.checked_add(amount).ok_or(ContractError::Exhausted { left: Amount::ZERO });
     if let Some(sum) = options.amount.map(with_amount).transpose()?.or(options.total) {
-        if state.last.is_some() {
-            return Err(ContractError::TakenBack.into());
-        }
-        let mut payment = new_payment(state, online, sum)?;
-        // With every payment: the owner may have forgotten the policies or restored the wallet, and earlier versions paid the change to an address.
-        remember_contract(online, &state.channel.terms)?;
-        remember_change(online, &state.channel.terms)?;
-        online.wallet.sign_partial(&mut payment)?;
-        (state.paid, state.latest) = (sum, Some(payment));
+        let payment = online.plan_channel_payment(state, sum)?;
+        online.pay_channel(state, payment)?;
         channel.file.save()?;
     }
     let state = &channel.file.state;
     let latest = state.latest.as_ref().map_or_else(|| state.channel.to_text(), PartialTransaction::to_text);
     Ok(message(context, &latest, state.paid, "the payment is in the state file"))
-}
-
-/// The payment of `sum` in total. It has the fee rate that blocks ask for today, if a node answers and enough is left.
-fn new_payment(
-    state: &ChannelState,
-    online: &mut OnlineWallet,
-    sum: Amount,
-) -> Result<PartialTransaction, ContractError> {
-    let today = online.market().map_or(state.rate(), |today| today.min(ABSURD_RATE));
-    let payment = state.channel.payment(sum, today).or_else(|_| state.channel.payment(sum, state.channel.terms.rate));
-    payment.map_err(|error| match error {
-        ContractError::Exhausted { left } => {
-            ContractError::Exhausted { left: left.checked_sub(state.paid).unwrap_or_default() }
-        }
-        error => error,
-    })
 }
 
 fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> {
@@ -353,7 +330,7 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     let (paid, latest) = state.channel.check(&payment, state.paid)?;
     let view = online.look(&state.channel.terms.policy())?;
     check_coin(state, &view, &online.wallet.params)?;
-    remember_contract(online, &state.channel.terms)?;
+    online.remember_channel(&state.channel.terms)?;
     // Earlier versions did not write it down.
     if state.funding.is_none() {
         state.funding = online.nodes.raw_transaction(&state.channel.coin.txid).ok();

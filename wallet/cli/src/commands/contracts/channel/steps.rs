@@ -13,10 +13,9 @@ use tally_rpc::mempool::MempoolEntry;
 use tally_wallet_library::contracts::channel::{
     ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, Rival, Taking, closing_blocks};
+use tally_wallet_library::contracts::{ContractError, ContractView, Rival, closing_blocks};
 use tally_wallet_library::files::replace::FileLock;
 use tally_wallet_library::files::state_file::StateFile;
-use tally_wallet_library::payments::{OnlineWallet, channel_name};
 use tally_wallet_library::sources::NodesError;
 
 use super::{EndChannel, HeldCoins, ShownChannel, Slow};
@@ -218,9 +217,9 @@ impl Contract for Channel<'_> {
         if !view.unspent.is_empty() {
             let ChannelState { side, channel: OpenChannel { terms, .. }, latest, .. } = &self.file.state;
             let online = self.wallet.online()?;
-            online.keep_listed(&channel_name(&terms.policy().hash()), &terms.policy());
+            online.keep_listed(&terms.name(), &terms.policy());
             if *side == Side::Payer && latest.is_some() {
-                online.keep_listed(&change_name(terms), &terms.change());
+                online.keep_listed(&terms.change_name(), &terms.change());
             }
         }
         // The wallet file may be restored, or an old copy.
@@ -316,36 +315,11 @@ impl Contract for Channel<'_> {
     }
 }
 
-/// Remembers the policy of the channel's own coin, unless the wallet knows it already.
-pub(super) fn remember_contract(online: &mut OnlineWallet, terms: &Terms) -> Result<()> {
-    let policy = terms.policy();
-    if !online.remembers(&policy) {
-        online.remember(&channel_name(&policy.hash()), &policy)?;
-    }
-    Ok(())
-}
-
-/// Remembers the policy of the channel's change, and returns its name.
-pub(super) fn remember_change(online: &mut OnlineWallet, terms: &Terms) -> Result<String> {
-    let name = change_name(terms);
-    online.remember(&name, &terms.change())?;
-    Ok(name)
-}
-
-fn change_name(terms: &Terms) -> String {
-    format!("{}-change", channel_name(&terms.policy().hash()))
-}
-
 impl Channel<'_> {
     /// Adds the receiver's signature to the best payment, and sends it.
     pub fn close(&mut self, over: Option<Txid>, view: &ContractView) -> Result<ShownChannel> {
         let online = self.wallet.online()?;
-        if self.file.state.last.is_none() {
-            self.file.state.last =
-                Some(online.wallet.sign_closing(&self.file.state)?.ok_or(ContractError::NothingPaid)?);
-            online.save_if_possible(&self.file);
-        }
-        let Some(last) = self.file.state.last.clone() else { return Err(ContractError::NothingPaid.into()) };
+        let last = online.prepare_closing(&mut self.file)?.ok_or(ContractError::NothingPaid)?;
 
         match online.nodes.submit(&last) {
             Ok(()) => {
@@ -383,10 +357,7 @@ impl Channel<'_> {
         let online = self.wallet.online()?;
         let taking = match online.own_waiting(view)? {
             Some((_, taking)) => taking,
-            None => {
-                let coins = view.to_take_back(self.file.state.channel.terms.capacity);
-                Taking { coins, rival: None, preimage: None, deadline: None, tip: view.tip }
-            }
+            None => view.refund(self.file.state.channel.terms.capacity),
         };
         let last = online.take_out(&mut self.file, |state| &mut state.last, &taking)?;
         let waiting = match taking.rival {
@@ -422,13 +393,13 @@ impl Channel<'_> {
         if *side == Side::Receiver {
             return Ok((None, None));
         }
-        let left =
-            (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: channel_name(&terms.policy().hash()) });
+        let left = (held > Amount::ZERO).then(|| HeldCoins { amount: held, policy: terms.name() });
         let view = online.look(&terms.change())?;
         if view.unspent.is_empty() && view.contested.is_empty() {
             online.forget(&terms.change())?;
             return Ok((None, left));
         }
-        Ok((Some(remember_change(online, terms)?), left))
+        online.remember(&terms.change_name(), &terms.change())?;
+        Ok((Some(terms.change_name()), left))
     }
 }

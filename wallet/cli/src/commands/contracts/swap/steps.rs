@@ -11,9 +11,9 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 use tally_process::shell;
 use tally_wallet_library::contracts::swap::{
-    Chain, SwapState, SwapStep, SwapWait, claim_deadline, claim_step, next_step, revealed,
+    Chain, SwapState, SwapStep, SwapWait, claim_deadline, claim_step, next_step, plan_claim, revealed,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, Rival, Taking, margin_blocks};
+use tally_wallet_library::contracts::{ContractError, ContractView, Taking, margin_blocks};
 use tally_wallet_library::files::replace::FileLock;
 use tally_wallet_library::files::state_file::StateFile;
 use tally_wallet_library::payments::{OnlineWallet, WalletError, swap_name};
@@ -325,8 +325,7 @@ impl<'a> Swap<'a> {
     }
 
     fn refund(&mut self, view: &ContractView) -> Result<SwapProgress> {
-        let coins = view.to_take_back(self.file.state.paid(&view.lock));
-        let taking = Taking { coins, rival: None, preimage: None, deadline: None, tip: view.tip };
+        let taking = view.refund(self.file.state.paid(&view.lock));
         let refund = self.give.online()?.take_out(&mut self.file, |state| &mut state.refund, &taking)?;
         let Some(refund) = refund else { return Ok(SwapProgress::look_again()) };
         let message = format!("Your coins are on their way back, in transaction {}.", refund.txid());
@@ -347,16 +346,11 @@ impl<'a> Swap<'a> {
 
     /// Takes the partner's coins. If the partner is taking them back at the same time, the higher fee wins.
     fn claim(&mut self, get: &Chain, secret: Preimage) -> Result<SwapProgress> {
-        let (view, amount) = (&get.view, self.file.state.sides()[1].amount);
-        let contested = view.contested_payment(amount).map(|(coin, rival)| (coin, Some(Rival::Theirs(*rival))));
-        let coin = view.payment(amount).map(|coin| (coin, None)).or(contested);
-        let Some((coin, rival)) = coin else { return Ok(SwapProgress::look_again()) };
-        let deadline = Some(claim_deadline(&self.file.state, get));
-        let taking = Taking { coins: vec![coin.clone()], rival, preimage: Some(secret), deadline, tip: view.tip };
+        let Some(taking) = plan_claim(&self.file.state, get, secret) else { return Ok(SwapProgress::look_again()) };
         self.file.state.secret = Some(secret);
         let claim = self.get.online()?.take_out(&mut self.file, |state| &mut state.claim, &taking)?;
         let Some(claim) = claim else { return Ok(SwapProgress::look_again()) };
-        let race = match rival {
+        let race = match taking.rival {
             None => "",
             Some(_) => {
                 "The partner is taking them back at the same time. Your transaction pays more, but only a block decides.\n"
