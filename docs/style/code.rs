@@ -50,6 +50,22 @@ const WALLET_PRINTING_WORDS: [&str; 8] = [
     "note_slow_build",
 ];
 
+/// Only the wallet's library selects coins, signs, and changes orders. Its own steps are private, but the core's are not.
+const WALLET_LIBRARY_WORDS: [&str; 12] = [
+    "select",
+    "select_all",
+    "plan::plan",
+    "Signer",
+    "payment.sign",
+    "transaction.sign",
+    "sighash",
+    "secret_key",
+    "policy_secret_key",
+    "Event",
+    "handle",
+    "add_attempt",
+];
+
 /// Words with which the wallet's library reaches files and connections.
 const WALLET_DOOR_WORDS: [&str; 5] = ["std::fs", "std::env", "std::net", "std::process", "tally_process"];
 
@@ -154,6 +170,15 @@ fn the_wallet_library_does_not_know_its_program() {
         }
     }
     assert_none("the wallet's library does what belongs to its program, or to few modules", &complaints);
+}
+
+#[test]
+fn the_wallet_program_leaves_payments_to_its_library() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("wallet/cli/src", &["rs"]).iter().map(SourceFile::without_tests) {
+        complaints.extend(uses(&file, WALLET_LIBRARY_WORDS));
+    }
+    assert_none("the wallet's program selects coins, signs, or changes an order", &complaints);
 }
 
 /// The rest of the control room must be readable without the course.
