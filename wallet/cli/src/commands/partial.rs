@@ -162,7 +162,7 @@ pub(crate) fn run(context: &Context, command: &PartialCommand) -> Result<Printed
         PartialCommand::Broadcast(options) => {
             let text = read_text(&options.finalise.file.file)?;
             let (online, transaction) = finalise(context, &text, options.finalise.way)?;
-            send_from(context, online, &transaction, options.replacement)?;
+            send_from(context, online, &transaction, options.replacement.replace)?;
             let txid = transaction.txid();
             let printed = Printed::new(context, &json!({ "txid": txid }), format!("Sent in transaction {txid}"));
             return Ok(Printed { done: sent_in([txid]), ..printed });
@@ -390,10 +390,11 @@ pub struct Broadcast {
 
 pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printed> {
     let text = formats::read_pasted(&options.transaction, MAX_FILE_BYTES)?;
+    let may_replace = options.replacement.replace;
     let txid = match PartialTransaction::is_in(&text) {
         true => {
             let (online, transaction) = finalise(context, &text, None)?;
-            send_from(context, online, &transaction, options.replacement)?;
+            send_from(context, online, &transaction, may_replace)?;
             transaction.txid()
         }
         false => {
@@ -402,10 +403,9 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             let params = params(context)?;
             let mut nodes = context.nodes(&params)?;
             match context.open_without_asking() {
-                Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, options.replacement)?,
+                Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, may_replace)?,
                 None => {
-                    let finished =
-                        FinishedTransaction { transaction: &transaction, may_replace: options.replacement.replace };
+                    let finished = FinishedTransaction { transaction: &transaction, may_replace };
                     let sent = finished.send_without_order(&params, &mut nodes);
                     if let Ok(delivery) = &sent {
                         note_delivery(context, transaction.txid(), delivery);
@@ -422,15 +422,10 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
     Ok(Printed { done: sent_in([txid]), ..Printed::new(context, &json!({ "txid": txid }), txid.to_string()) })
 }
 
-fn send_from(
-    context: &Context,
-    mut online: OnlineWallet,
-    transaction: &Transaction,
-    replacement: Replacement,
-) -> Result<()> {
-    let finished = FinishedTransaction { transaction, may_replace: replacement.replace };
-    let delivery =
-        finished.send(&mut online, context.sync_options(Scope::Coins), &|warnings| warn(context, warnings))?;
+fn send_from(context: &Context, mut online: OnlineWallet, transaction: &Transaction, may_replace: bool) -> Result<()> {
+    let options = context.sync_options(Scope::Coins);
+    let finished = FinishedTransaction { transaction, may_replace };
+    let delivery = finished.send(&mut online, options, &|warnings| warn(context, warnings))?;
     note_delivery(context, transaction.txid(), &delivery);
     Ok(())
 }

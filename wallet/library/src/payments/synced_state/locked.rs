@@ -165,26 +165,24 @@ fn change_stored_orders(
 
 impl Wallet {
     /// Adds this wallet's signatures to a transaction that the owner has seen, and that then leaves the wallet.
+    ///
+    /// No sync may send a payment again that this transaction cancels. Signing needs no writable file, so a failure to
+    /// store that is only reported.
     pub fn cosign(&mut self, partial: &mut PartialTransaction) -> Result<()> {
         self.sign_partial(partial)?;
-        note_signature(self, &partial.unsigned());
+
+        // Other commands may have paid while the owner read the question.
+        let _ = self.file.refresh();
+        let policies = self.file.state().policies.clone();
+        let is_own = |lock: &LockHash| self.chain.addresses.contains(lock) || policies.contains_key(lock);
+        let hold = |book: &mut Book| book.hold_payments_against(&partial.unsigned(), &is_own);
+
+        let payments = hold(&mut self.file.state().book.clone());
+        if !payments.is_empty()
+            && let Err(error) = change_stored_orders(&mut self.file, LOCK_PATIENCE, |book| drop(hold(book)))
+        {
+            self.events.emit(FileEvent::HoldNotSaved { payments, reason: error.to_string() });
+        }
         Ok(())
-    }
-}
-
-/// No sync may send a payment again that the signed transaction cancels. Signing needs no writable file, so a failure is
-/// only reported.
-fn note_signature(wallet: &mut Wallet, signed: &Transaction) {
-    // Other commands may have paid while the owner read the question.
-    let _ = wallet.file.refresh();
-    let policies = wallet.file.state().policies.clone();
-    let is_own = |lock: &LockHash| wallet.chain.addresses.contains(lock) || policies.contains_key(lock);
-    let hold = |book: &mut Book| book.hold_payments_against(signed, &is_own);
-
-    let payments = hold(&mut wallet.file.state().book.clone());
-    if !payments.is_empty()
-        && let Err(error) = change_stored_orders(&mut wallet.file, LOCK_PATIENCE, |book| drop(hold(book)))
-    {
-        wallet.events.emit(FileEvent::HoldNotSaved { payments, reason: error.to_string() });
     }
 }
