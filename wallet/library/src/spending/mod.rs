@@ -1,13 +1,13 @@
 //! How the wallet pays. Each step is a method of [`LockedWallet`], and takes the result of the step before:
 //!
-//! | step | returns | file |
-//! |---|---|---|
-//! | 1. `find_order` | an [`UnpaidOrder`], unless the [`Instruction`] is paid already | `find_order.rs` |
-//! | 2. `plan` | a [`Plan`]: the coins, the outputs and the fee | `select_coins.rs` |
-//! | 3. `sign` | a [`SignedPayment`], which is only in memory | `sending.rs` |
-//! | then `approve` | an [`ApprovedPayment`], after the caller has asked the owner | `sending.rs` |
-//! | 4. `store` | a [`StoredPayment`], which the wallet file has | `sending.rs` |
-//! | 5. `broadcast` | a [`SentPayment`] | `sending.rs` |
+//! | step | method | returns | file |
+//! |---|---|---|---|
+//! | 1 | `find_order` | an [`UnpaidOrder`], unless the [`Instruction`] is paid already | `find_order.rs` |
+//! | 2 | `plan` | a [`Plan`]: the coins, the outputs and the fee | `select_coins.rs` |
+//! | 3 | `sign` | a [`SignedPayment`], which is only in memory | `sending.rs` |
+//! | then | `approve` | an [`ApprovedPayment`], after the caller has asked the owner | `sending.rs` |
+//! | 4 | `store` | a [`StoredPayment`], which the wallet file has | `sending.rs` |
+//! | 5 | `broadcast` | a [`SentPayment`] | `sending.rs` |
 //!
 //! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
 //! node may have is in the wallet file, and the next `find_order` finds it there.
