@@ -21,7 +21,7 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use tally_process::lines;
+use tally_process::failure::{self, Failure, USAGE};
 use tally_process::tally::{self, TALLY};
 
 pub mod call;
@@ -35,6 +35,10 @@ use guesses::Guess;
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let call = Call::of(arguments);
     tally::begin(call.link);
+    // The errors of the node and the miner have no kinds.
+    if !matches!(call.program, Some("miner" | "node")) {
+        failure::choose_format(&call.arguments);
+    }
 
     match resolve(call) {
         Ok(call) => run(call),
@@ -63,7 +67,7 @@ fn resolve(call: Call) -> Result<Call, ExitCode> {
         Some(Guess::Hint { unknown, commands }) => {
             let name = call.program.map_or_else(|| TALLY.to_owned(), tally::typed);
             let hint = format!("try {}", guesses::advice(&cli::command(), &commands));
-            lines::failure(&format!("{name} has no command '{unknown}'"), Some(&hint));
+            Failure::new(USAGE, format!("{name} has no command '{unknown}'"), Some(hint)).print();
             Err(ExitCode::from(2))
         }
     }

@@ -16,7 +16,8 @@ use clap_complete::Shell;
 use tally_primitives::parsing::printable::{is_misleading, one_line};
 use tally_primitives::parsing::text::plain_hyphen;
 
-use crate::{help, home, lines, shell, spelling, tally};
+use crate::failure::{Failure, USAGE};
+use crate::{help, home, shell, spelling, tally};
 
 /// Reads this process's command line. Wrong usage ends the program with code 2, and `--help` with code 0.
 pub fn parse<C: Parser>() -> C {
@@ -31,12 +32,20 @@ pub fn parse_from<C: Parser>(arguments: impl IntoIterator<Item = OsString>) -> C
 /// Ends the program after wrong usage or `--help`. On a terminal, wrong usage looks like every other error, and an
 /// unknown command always does.
 pub fn exit(error: &Error) -> ! {
-    let is_ours = io::stderr().is_terminal() || error.kind() == ErrorKind::InvalidSubcommand;
-    if is_help(error) || !error.use_stderr() || !is_ours {
+    if !error.use_stderr() {
         error.exit();
     }
 
-    lines::failure(&problem(error), Some(&advice(error)));
+    let message = if is_help(error) { "a command or an argument is missing".to_owned() } else { problem(error) };
+    let failure = Failure::new(USAGE, message, Some(advice(error)));
+
+    let is_ours = io::stderr().is_terminal() || error.kind() == ErrorKind::InvalidSubcommand;
+    if is_ours && !is_help(error) {
+        failure.print();
+    } else {
+        let _ = error.print();
+        failure.print_json();
+    }
     process::exit(error.exit_code())
 }
 

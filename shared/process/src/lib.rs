@@ -27,6 +27,7 @@
 //! | [`signs`] | drawings on a terminal without UTF-8 |
 //! | [`wrap`] | breaks long lines between words on a terminal |
 //! | [`lines`] | errors and notes on standard error, and outputs that may be closed |
+//! | [`failure`] | an error with its kind, and its line of JSON for other programs |
 //! | [`secret_output`] | closes an output file to other users before it gets a secret |
 //! | [`help`] | the layout of `-h` and `--help` |
 //! | [`spelling`] | which known word a mistyped one means |
@@ -45,6 +46,7 @@
 
 pub mod arguments;
 pub mod disks;
+pub mod failure;
 pub mod files;
 pub mod help;
 pub mod home;

@@ -24,13 +24,16 @@ pub fn failure(message: &str, hint: Option<&str>) {
 
 /// Only `error:` and `hint:` are at the left edge, so that quoted text cannot look like a line of its own.
 fn failure_text(message: &str, hint: Option<&str>) -> String {
-    let clean_line = |line: &str| shortened(one_line(line));
-    let clean = |text: &str| text.split(CONTINUED).map(clean_line).collect::<Vec<_>>().join(CONTINUED);
     let mut text = format!("error: {}\n", clean(message));
     if let Some(hint) = hint {
         text.push_str(&format!("hint: {}\n", clean(hint)));
     }
     text
+}
+
+/// Makes a message or a hint safe to print.
+pub(crate) fn clean(text: &str) -> String {
+    text.split(CONTINUED).map(|line| shortened(one_line(line))).collect::<Vec<_>>().join(CONTINUED)
 }
 
 /// Leaves out the middle of a line that is far too long. Its beginning names the thing, and its end the problem.

@@ -11,6 +11,7 @@ use std::thread::{self, Builder, JoinHandle, Scope, ScopedJoinHandle};
 
 use tally_primitives::sync::lock;
 
+use crate::failure::{Failure, SYSTEM};
 use crate::lines;
 use crate::system::{End, signal};
 
@@ -114,7 +115,7 @@ pub fn exit_when_refused() {
     static REPORTING: Mutex<()> = Mutex::new(());
     on_refusal(|| {
         let _only_once = lock(&REPORTING);
-        lines::failure(LIMIT, None);
+        Failure::new(SYSTEM, LIMIT, None).print();
         process::exit(1)
     });
 }
@@ -135,7 +136,10 @@ pub fn stop_when_refused(main: impl FnOnce() -> ExitCode) -> ExitCode {
     });
 
     match panic::catch_unwind(AssertUnwindSafe(main)) {
-        _ if IS_REFUSED.load(Ordering::SeqCst) => ExitCode::FAILURE,
+        _ if IS_REFUSED.load(Ordering::SeqCst) => {
+            Failure::new(SYSTEM, LIMIT, None).print_json();
+            ExitCode::FAILURE
+        }
         Ok(code) => code,
         Err(other) => panic::resume_unwind(other),
     }

@@ -90,6 +90,15 @@ impl Auth {
         token_file.map(Auth::TokenFile).or(certificate).or_else(Auth::from_environment)
     }
 
+    /// Whether its file does not exist. A node's own cookie does not count, because the node deletes it when it stops.
+    pub fn lacks_file(&self) -> bool {
+        match self {
+            Auth::CookieFile(path) => !path.ends_with(auth::COOKIE_FILE) && !path.exists(),
+            Auth::TokenFile(path) | Auth::Certificate(path) => !path.exists(),
+            Auth::UserPass { .. } | Auth::Token(_) | Auth::None => false,
+        }
+    }
+
     /// What the node with this data directory wants: its cookie, or the user name and password of its settings, with
     /// which it writes none.
     pub fn of_node_in(directory: &Path, account: Option<(String, String)>) -> Auth {

@@ -1,7 +1,7 @@
 //! Errors as a node reports them, with the codes of Bitcoin Core (`src/rpc/protocol.h`), which programs know.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tally_primitives::parsing::printable::{quoted, start_of};
 
 /// The body is not JSON.
@@ -87,6 +87,12 @@ impl RpcError {
     pub fn with_data(mut self, data: Value) -> RpcError {
         self.data = Some(data);
         self
+    }
+
+    /// The fields that a program adds to its own error when it passes this one on.
+    pub fn facts(&self) -> Value {
+        let data = self.data.as_ref().unwrap_or(&Value::Null);
+        json!({ "node_code": self.code, "rule": data["rule"], "relay_rule": data["relay_rule"] })
     }
 
     /// There is no method of this name.
