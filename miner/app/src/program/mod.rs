@@ -33,10 +33,15 @@ use crate::stratum::{self, StratumSource};
 /// Runs a command line, which begins with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     tally_process::threads::exit_when_refused();
-    match execute(arguments::parse_from::<Cli>(arguments)) {
+    let cli = arguments::parse_from::<Cli>(arguments);
+    let credentials = if let Command::Run(args) = &cli.command { given_auth(args) } else { Vec::new() };
+
+    match execute(cli) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            let code = error.exit_code();
+            // A named file that is missing is wrong usage.
+            let lacks_file = matches!(error, MinerError::Node(_)) && credentials.iter().any(Auth::lacks_file);
+            let code = if lacks_file { 2 } else { error.exit_code() };
             // If the terminal is paused (Ctrl-S), the program must still end.
             let hint = local::hint(&error);
             write_within(LAST_WORDS, move || lines::failure(&error.to_string(), hint.as_deref().or(error.hint())));

@@ -104,10 +104,13 @@ struct NodeClient {
     client: Client,
     /// `None` if the user has given a URL, which may lead to any node.
     data_dir: Option<PathBuf>,
+    /// Whether the file of the token or the certificate is missing.
+    lacks_file: bool,
 }
 
 fn call(node: &NodeClient, method: &str, params: Vec<Value>) -> Result<Value> {
     node.client.call(method, params).map_err(|error| match error {
+        error if node.lacks_file => CommandError { code: exit_code::USAGE, ..failure(&error) },
         ClientError::Unreachable { .. } | ClientError::Timeout { .. }
             if node.data_dir.as_deref().is_some_and(is_starting) =>
         {
@@ -179,12 +182,13 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
     };
     let scope = if args.has_typed_data_dir { CookieScope::ThisMachine } else { CookieScope::OwnNode };
 
+    let lacks_file = auth.lacks_file();
     let timeouts = Timeouts { call: CALL_LIMIT, ..Timeouts::default() };
     let client = Client::with_timeouts(url, auth, timeouts)
         .with_cookie_scope(scope)
         .trusting_node_in(location.data_dir())
         .telling(lines::say);
-    Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()) })
+    Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()), lacks_file })
 }
 
 /// A node locks its directory first, and writes its file when it is ready. Until then, the file may be a killed node's.
