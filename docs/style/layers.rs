@@ -42,9 +42,14 @@ const MODULES: &[Layered] = &[
 ];
 
 /// Files that may import a name from above, because the two describe each other.
-const EXCEPTIONS: [(&str, &str); 1] = [
+const EXCEPTIONS: [(&str, &str); 5] = [
     // An error says how far ahead a header may be dated.
     ("shared/consensus/src/error.rs", "header"),
+    // The program's error wraps those of the modules that return it.
+    ("wallet/cli/src/error.rs", "context"),
+    ("wallet/cli/src/error.rs", "ids"),
+    ("wallet/cli/src/error.rs", "prompt"),
+    ("wallet/cli/src/error.rs", "wait"),
 ];
 
 /// The module from which the root imports a name, or else the name itself.

@@ -289,11 +289,11 @@ fn alice_stands_in_only_if_nothing_is_named() {
         shell.check(line, 0, STAND_IN);
     }
     for option in ["-w my.wallet", "--network devnet", "--rpc 1", "--cookie c", "--light 127.0.0.1:1"] {
-        without_alice(&format!("xpub {option}"), 1, "the local testnet is stopped");
+        without_alice(&format!("xpub {option}"), 2, "the local testnet is stopped");
     }
     fs::write(root.path().join("words"), "abandon ".repeat(11) + "about").expect("written");
-    without_alice("passphrase", 1, "create --network local");
-    without_alice("sweep --words-file words", 1, "create --network local");
+    without_alice("passphrase", 2, "create --network local");
+    without_alice("sweep --words-file words", 2, "create --network local");
 
     let folder = root.path().join(".tallystick");
     without_alice("restore --network local --no-passphrase --words-file words", 0, ".tallystick/wallet");
@@ -302,7 +302,7 @@ fn alice_stands_in_only_if_nothing_is_named() {
     without_alice("send bob 1", 2, "`tally wallet -w alice send bob 1`");
 
     for (line, code, part) in [
-        ("wallet -w carl send bob 1 --yes", 1, "there is no wallet file carl"),
+        ("wallet -w carl send bob 1 --yes", 2, "there is no wallet file carl"),
         ("wallet -w .tallystick/wallet send bob 1 --yes", 2, "but this wallet is not"),
         ("wallet -w bob retry 1 alice --yes", 2, "'alice'"),
     ] {

@@ -47,8 +47,9 @@ Examples:
   wallet create --network devnet   the same for a node of your own (`node --network devnet`)
   wallet --wallet shop.wallet --rpc http://127.0.0.1:19741 --cookie node/.cookie history
 
-Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by the node, 5 no node reachable (a payment \
-may have been sent: `wallet retry` of its order is safe), 6 sent, but --wait has failed (do not pay again).";
+Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not enough funds, 4 refused by a node, or ruled out by an earlier \
+order, 5 no node reachable (a payment may have been sent: `wallet retry` of its order is safe), 6 sent, but --wait has failed \
+(do not pay again). With --json, the last line of standard error names the kind of error.";
 
 #[derive(Debug, Subcommand)]
 pub enum Command {

@@ -409,7 +409,7 @@ impl Context {
         if !self.config.light.is_empty() {
             let Config { light, seed, proxy, .. } = self.config.clone();
             let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone(), self.events());
-            return Ok(Nodes::Light(Box::new(client)));
+            return Ok(Nodes::Light(Box::new(client.with_seed_advice(": name one with --seed HOST:PORT"))));
         }
 
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
@@ -531,6 +531,12 @@ fn typed_nodes(global: &Global, known: &[RpcEntry]) -> Result<Vec<RpcEntry>, Con
 
 pub(super) fn has_own_node(params: &Params) -> bool {
     home().is_ok_and(|home| OwnNode::below(&home.join(&params.name)).url().is_some())
+}
+
+/// The credentials that the command line or the environment gives.
+pub(super) fn typed_credentials(global: &Global) -> Vec<Auth> {
+    let cookies = global.cookie.iter().cloned().map(Auth::CookieFile);
+    cookies.chain(Auth::given(global.token_file.clone(), global.certificate.clone())).collect()
 }
 
 /// The node of the command line, else this machine's, for a command without a wallet.

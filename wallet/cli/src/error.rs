@@ -1,4 +1,4 @@
-//! Every failure of the program.
+//! Every failure of the program. `kinds` sorts them for scripts, and `hints` says what people can do.
 
 use std::path::PathBuf;
 
@@ -8,6 +8,7 @@ use tally_present::payment_request::UriError;
 use tally_primitives::address::{Address, AddressError};
 use tally_primitives::encode::DecodeError;
 use tally_primitives::hash::Txid;
+use tally_primitives::units::Amount;
 use tally_wallet_core::keys::messages::MessageError;
 use tally_wallet_core::keys::{AccountKeyError, KeysError, WordsError};
 use tally_wallet_core::ledger::CoinError;
@@ -23,7 +24,6 @@ use tally_wallet_library::payments::removal::Remedy;
 use tally_wallet_library::payments::{WaitingError, WalletError};
 use tally_wallet_library::sources::NodesError;
 
-use crate::commands::SweepError;
 use crate::context::{ConfigError, ContextError};
 use crate::formats::UnreadableFile;
 use crate::prompt::PromptError;
@@ -34,7 +34,7 @@ pub type Result<T, E = ProgramError> = core::result::Result<T, E>;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ProgramError {
-    #[error(transparent)]
+    #[error("{0}{advice}", advice = wallet_advice(.0))]
     Wallet(WalletError),
     #[error(transparent)]
     Context(#[from] ContextError),
@@ -50,14 +50,14 @@ pub enum ProgramError {
     Address(#[from] AddressError),
     #[error(transparent)]
     Message(#[from] MessageError),
-    #[error(transparent)]
+    #[error("{0}{advice}", advice = contract_advice(.0))]
     Contract(#[from] ContractError),
     #[error(transparent)]
     Sweep(#[from] SweepError),
     #[error(transparent)]
     Id(#[from] ids::IdError),
     #[error("the payment was sent as order {}, but {source}", order.id())]
-    Wait { order: OrderRef, source: wait::WaitError },
+    Wait { order: OrderRef, txid: Option<Txid>, source: wait::WaitError },
     #[error("order {} is not signed yet, so there is nothing to wait for", order.id())]
     WaitForDraft { order: OrderRef },
     #[error("order {order} is not paid, and has ended with the status '{status}': nothing was sent")]
@@ -97,6 +97,49 @@ pub enum ProgramError {
     /// The owner answered no. `undone` says what did not happen.
     #[error("{undone}: you did not say yes")]
     Declined { undone: &'static str },
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum SweepError {
+    /// `there` is the sum of all coins. None of them can be spent now, for these `reasons`.
+    #[error("there is nothing to sweep: {}", describe_rest(*there, reasons))]
+    Nothing { there: Amount, reasons: Vec<String> },
+    #[error("there is nothing to merge: at least two confirmed coins must be worth three times their fee")]
+    NothingToMerge,
+    #[error("the file holds no keys: write each on its own line, as 64 hexadecimal digits")]
+    NoKeys,
+    #[error("line {line} is not a private key: a key has 64 hexadecimal digits")]
+    NotAKey { line: usize },
+    #[error("that is this wallet itself: its coins are here already")]
+    SameWallet,
+}
+
+fn describe_rest(there: Amount, reasons: &[String]) -> String {
+    match (there == Amount::ZERO, reasons) {
+        (true, _) => "it holds no coins".to_owned(),
+        (false, []) => format!("it holds {there} TALLY, but none of that can be spent now"),
+        (false, reasons) => format!("it holds {there} TALLY, but {}", reasons.join(", and ")),
+    }
+}
+
+/// The end of a message that names a command or an option. The library knows neither.
+fn wallet_advice(error: &WalletError) -> &'static str {
+    match error {
+        WalletError::Partial(PartialError::NoSuchWay { .. }) => " (`wallet policy show` lists them)",
+        WalletError::Waiting(WaitingError::Replaces { .. }) => ". To do that anyway, add --replace",
+        WalletError::CoinPromised { .. } => " (`wallet cancel` frees the coin)",
+        WalletError::CoinOutsidePolicy { .. } => " (see `wallet policy coins`)",
+        _ => "",
+    }
+}
+
+fn contract_advice(error: &ContractError) -> &'static str {
+    match error {
+        ContractError::NotAccepted => ": pass it to `wallet swap begin`",
+        ContractError::Accepted => ": `wallet channel status` shows the channel",
+        ContractError::Replaced => ": `wallet channel status` prints the new opening for the receiver",
+        _ => "",
+    }
 }
 
 /// Lets `?` convert the errors that a [`WalletError`] wraps.

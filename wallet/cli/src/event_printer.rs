@@ -105,7 +105,7 @@ impl EventPrinter {
                 "your payment {txid} may have been sent: do not pay it again. The wallet sends it again until a node \
                  has it"
             )),
-            PaymentEvent::Incoming { line } => self.notices.say(for_wallet(&line, &self.command)),
+            PaymentEvent::Incoming { line } => self.notices.say(for_wallet(&with_history_advice(line), &self.command)),
         }
     }
 
@@ -360,6 +360,13 @@ fn difference_text(difference: Difference) -> String {
         Difference::More(more) => format!(", which pays {more} TALLY more to others"),
         Difference::Less(less) => format!(", which pays {less} TALLY less to its recipients"),
     }
+}
+
+/// Every stored warning is about a loss. In older wallet files, it has the advice already.
+fn with_history_advice(line: String) -> String {
+    const ADVICE: &str = "look at `wallet history`";
+
+    if line.starts_with("warning: ") && !line.ends_with(ADVICE) { format!("{line}; {ADVICE}") } else { line }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `notices` | writes warnings and progress to standard error |
 //! | `table`, `flow`, [`formats`] | tables; the drawing of a transaction; text files and QR codes |
+//! | `error` | every failure of the program |
 //! | `saved_output` | finds a phrase, a transaction or a policy in what a command has printed |
 //! | [`prompt`] | asks questions |
 //! | `advice` | every advised command that names an order or a txid |
@@ -15,9 +16,8 @@
 //! | `person` | the wallets of a local testnet's people |
 //! | `recipients`, `spreadsheet`, [`ids`] | read recipients, CSV files and short ids |
 //! | [`wait`], `outbid` | `--wait`; why a payment waits, and how to pay more |
-//! | `hints` | what to do after an error |
+//! | `hints`, `kinds` | what to do after an error; its kind, its facts and its exit code, for scripts |
 //! | [`commands`], [`show`] | one file for each command; `tally show` |
-//! | `error`, `kinds` | every failure of the program, and its exit code |
 //! | [`args`] | the list of all commands, and the function that runs each |
 //! | `local` | whose wallet a command means beside a local testnet |
 
@@ -58,6 +58,7 @@ use clap::{Arg, Args, CommandFactory};
 use commands::Printed;
 use options::{Global, parse_send_amount};
 use tally_primitives::parsing::printable::one_line;
+use tally_process::failure::{self, Failure};
 use tally_process::secret_output::SecretOutput;
 use tally_process::system::forbid_core_dumps;
 use tally_process::{arguments, lines, shell};
@@ -65,7 +66,7 @@ use tally_wallet_library::files::{state_file, wallet_file};
 
 pub use context::{ConfigError, Context, ContextError, command_for};
 pub use error::{ProgramError, Result};
-pub use kinds::Code;
+pub use kinds::Kind;
 pub use notices::Notices;
 
 /// The newest versions of the files that this program writes. It reads older ones too.
@@ -80,6 +81,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let output = SecretOutput::stdout();
 
     let mut words: Vec<OsString> = arguments.into_iter().collect();
+    failure::choose_format(&words);
     let parsed = arguments::try_parse::<Arguments>(words.clone()).or_else(|error| {
         words = local::name_as_option(error, &words)?;
         arguments::try_parse::<Arguments>(words.clone())
@@ -89,14 +91,18 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => return wrong_usage(&error, &words),
     };
     let typed = context::command_with(context::wallet_named(&arguments.global), arguments.global.node.as_deref());
+    let credentials = context::typed_credentials(&arguments.global);
     let context = match local::context_for(&arguments.command, arguments.global, &Notices::default()) {
         Ok(context) => context,
-        Err(error) => return fail(&error, &typed, &words),
+        Err(error) => return kinds::report(&explain(&error, &typed, &words)),
     };
 
     // Advice about an order names the wallet even if the owner did not.
     let advised = context.command();
-    let fail = |error: &ProgramError| fail(error, if error.is_about_order() { &advised } else { &typed }, &words);
+    let fail = |error: &ProgramError| {
+        let failure = explain(error, if error.is_about_order() { &advised } else { &typed }, &words);
+        kinds::report(&Failure { kind: failure.kind.with_credentials(&credentials), ..failure })
+    };
     match args::run_command(&context, arguments.command) {
         Ok(mut printed) => {
             if printed.has_secret {
@@ -110,8 +116,18 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             if !is_unread || printed.has_early_report {
                 printed.note_printed();
             }
-            let code = code_after_printing(written, &printed);
-            printed.doubt.as_ref().map_or(code, fail)
+
+            match (check_printing(written, &printed), &printed.doubt) {
+                (Ok(()), None) => ExitCode::SUCCESS,
+                (Err(problem), None) => kinds::report(&Failure::new(Kind::Io, problem, None)),
+                // The doubt gives the kind, because it says whether money may have left.
+                (checked, Some(doubt)) => {
+                    if let Err(problem) = checked {
+                        lines::failure(&problem, None);
+                    }
+                    fail(doubt)
+                }
+            }
         }
         Err(error) => fail(&error),
     }
@@ -138,12 +154,12 @@ fn with_typed_options(command: &str, words: &[OsString]) -> String {
     command
 }
 
-fn fail(error: &ProgramError, command: &str, words: &[OsString]) -> ExitCode {
+/// Adds the hints, whose commands begin with `command`.
+fn explain(error: &ProgramError, command: &str, words: &[OsString]) -> Failure<Kind> {
     let hint = error.hint_for_command(|name| takes_option(words, name)).map(|hint| for_wallet(&hint, command));
     let hints =
         Vec::from_iter(local::other_testnets(error, words).into_iter().chain(local::hint(error, words).or(hint)));
-    lines::failure(&error.to_string(), Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()).as_deref());
-    ExitCode::from(error.exit_code() as u8)
+    error.failure(Some(hints.join("\n  ")).filter(|hint| !hint.is_empty()))
 }
 
 /// Whether the command of this command line has the option `--NAME`, or an argument such as `AMOUNT|NAME`.
@@ -166,20 +182,18 @@ fn takes_option(words: &[OsString], name: &str) -> bool {
     is_value || options.iter().any(|option| option.get_long() == Some(name))
 }
 
-fn code_after_printing(written: io::Result<()>, printed: &Printed) -> ExitCode {
+/// Returns the message if a result that was not printed makes the command fail.
+fn check_printing(written: io::Result<()>, printed: &Printed) -> Result<(), String> {
     match (written, &printed.done) {
-        (Ok(()), _) => ExitCode::SUCCESS,
+        (Ok(()), _) => Ok(()),
         // With an error, a script would pay again.
         (Err(error), Some(done)) => {
             lines::say(&format!("{done}\nwarning: the result cannot be printed: {error}"));
-            ExitCode::SUCCESS
+            Ok(())
         }
         // The reader has seen enough: `wallet history | head -1`.
-        (Err(error), None) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
-        (Err(error), None) => {
-            lines::failure(&format!("cannot print the result: {error}"), None);
-            ExitCode::FAILURE
-        }
+        (Err(error), None) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        (Err(error), None) => Err(format!("cannot print the result: {error}")),
     }
 }
 
@@ -188,23 +202,19 @@ fn wrong_usage(error: &clap::Error, words: &[OsString]) -> ExitCode {
     match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
             let _ = error.print();
-            return ExitCode::SUCCESS;
+            ExitCode::SUCCESS
         }
-        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-            let _ = error.print();
-        }
+        ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => arguments::exit(error),
         ErrorKind::InvalidSubcommand if local::usage_hint(error, words).is_none() => arguments::exit(error),
         _ => {
-            lines::say(&format!("error: {}", arguments::problem(error)));
-
             let hint = hint_for_send_syntax(words).or_else(|| local::usage_hint(error, words));
-            match hint.or_else(|| arguments::similar_word(error)) {
-                Some(hint) => lines::say(&format!("hint: {}", one_line(&hint))),
-                None => lines::say("hint: `wallet --help` and `wallet COMMAND --help` list all commands and options"),
-            }
+            let hint = match hint.or_else(|| arguments::similar_word(error)) {
+                Some(hint) => one_line(&hint),
+                None => "`wallet --help` and `wallet COMMAND --help` list all commands and options".to_owned(),
+            };
+            kinds::report(&Failure::new(Kind::Usage, arguments::problem(error), Some(hint)))
         }
     }
-    ExitCode::from(Code::Usage as u8)
 }
 
 /// The hint for `wallet send 5 --to bob` and `wallet send --to bob --amount 5`. `words` is the command line.

@@ -37,6 +37,8 @@ const PASTE_PAUSE: Duration = Duration::from_millis(300);
 pub enum PromptError {
     #[error("there is no terminal to ask for {what}: {instead}")]
     NoTerminal { what: &'static str, instead: &'static str },
+    #[error("there is no terminal to ask for the passphrase: {instead}")]
+    NoPassphrase { instead: &'static str },
     #[error("the two answers differ every time")]
     Different,
     #[error("an empty passphrase protects nothing; to leave the file unencrypted, use {option}")]
@@ -178,7 +180,7 @@ pub fn ask_secret_twice(what: &str, instead: &'static str, age: SecretAge) -> Re
 
 fn ask_secret(question: &str, instead: &'static str) -> Result<TypedSecret, PromptError> {
     if !is_interactive() {
-        return Err(PromptError::NoTerminal { what: "the passphrase", instead });
+        return Err(PromptError::NoPassphrase { instead });
     }
     Ok(TypedSecret::ask(question)?)
 }

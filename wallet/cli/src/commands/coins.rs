@@ -18,9 +18,9 @@ use tally_wallet_library::sources::{NodesError, Scope};
 
 use super::paying;
 use super::policy::{ListedPolicy, holdings};
-use super::sweep::SweepError;
 use super::transfers::{Summary, send_transfers};
 use super::{Printed, look};
+use crate::error::SweepError;
 use crate::formats::{render, text_or};
 use crate::ids::{TypedCoin, resolve_coins};
 use crate::options::{Paying, pasted};

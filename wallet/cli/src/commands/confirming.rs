@@ -8,7 +8,7 @@ use std::{mem, process};
 
 use serde_json::{Value, json};
 use tally_primitives::hash::Txid;
-use tally_process::{lines, signals, wrap};
+use tally_process::{signals, wrap};
 use tally_wallet_core::ledger::confirmations;
 use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_core::orders::{Book, OrderError, OrderId, OrderRef, Receipt, Status};
@@ -26,7 +26,7 @@ use super::{Printed, Reported, sent_in, to_json};
 use crate::advice::for_wallet;
 use crate::outbid::{FeeAdvice, find_outbid, find_remedy, how_to_pay_more};
 use crate::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
-use crate::{Code, Context, ProgramError};
+use crate::{Context, ProgramError};
 
 /// Prints an order that needs no new transaction.
 pub(super) fn report_earlier(
@@ -61,7 +61,6 @@ pub(super) fn report(context: &Context, mut wallet: LockedWallet, sent: Report, 
         return sent.print(context).but(Some(ProgramError::WaitForDraft { order }));
     }
 
-    let failure = |source| ProgramError::Wait { order, source };
     let mut report = json!(sent);
 
     // The node's answer cannot wait for the result. Without it, the next command only prints a note.
@@ -70,7 +69,7 @@ pub(super) fn report(context: &Context, mut wallet: LockedWallet, sent: Report, 
     let waiter = Waiter::mark(&context.wallet, order);
     let early = Arc::new(EarlyReport::new(&online.wallet.file, order));
     let mut synced = synced.unlock();
-    let waiter = report_interruption(context, order, &report, waiter, Arc::clone(&early));
+    let waiter = report_interruption(context, order, sent.txid, &report, waiter, Arc::clone(&early));
     if !context.json {
         // Printing the result reports a closed output.
         early.print(&wrap::for_stdout(&sent.text(context)));
@@ -80,7 +79,8 @@ pub(super) fn report(context: &Context, mut wallet: LockedWallet, sent: Report, 
     let open = Some(order).filter(|_| sent.status != Some(Status::Settled));
     let result = follow(context, &mut online, &mut synced, open, sent.txid, args);
 
-    if let Some(Receipt { txid, fee, size, status, .. }) = open.and_then(|order| receipt(&synced, order)) {
+    let newest = open.and_then(|order| receipt(&synced, order));
+    if let Some(Receipt { txid, fee, size, status, .. }) = &newest {
         extend(&mut report, json!({ "txid": txid, "fee": fee, "size": size, "status": status }));
     }
     extend(&mut report, json!(result.as_ref().ok()));
@@ -97,7 +97,8 @@ pub(super) fn report(context: &Context, mut wallet: LockedWallet, sent: Report, 
     let has_early_report = early.is_printed();
     let printed =
         Printed { done: sent_in([sent.txid]), reported, has_early_report, ..Printed::new(context, &report, text) };
-    printed.but(result.err().map(failure))
+    let txid = Some(newest.map_or(sent.txid, |receipt| receipt.txid));
+    printed.but(result.err().map(|source| ProgramError::Wait { order, txid, source }))
 }
 
 /// Checks a settled order against the node's chain, which may be another one by now.
@@ -112,12 +113,13 @@ pub(super) fn wait_for_finished(
     let order = synced.book().reference(id);
     let is_unable_to_check = matches!(synced.blind_spots(), [BlindSpot::Snapshot(_) | BlindSpot::Policies]);
 
-    let result = match known.or(history::find_settlement(&online.wallet, &synced, &mut online.nodes, id)?) {
+    let txid = known.or(history::find_settlement(&online.wallet, &synced, &mut online.nodes, id)?);
+    let result = match txid {
         Some(txid) => follow(context, &mut online, &mut synced, None, txid, args).map(drop),
         None if is_unable_to_check => Ok(()),
         None => Err(unknown("the node's chain does not have the transaction that paid it")),
     };
-    result.map_err(|source| ProgramError::Wait { order, source })
+    result.map_err(|source| ProgramError::Wait { order, txid, source })
 }
 
 /// Waits for an order, or without one for this very transaction. Each sync that succeeds replaces `synced`.
@@ -152,14 +154,14 @@ fn follow(
 fn report_interruption(
     context: &Context,
     order: OrderRef,
+    txid: Txid,
     report: &Value,
     waiter: Option<Waiter>,
     early: Arc<EarlyReport>,
 ) -> Arc<Mutex<Option<Waiter>>> {
     let json = context.json.then(|| to_json(report));
-    let error = ProgramError::Wait { order, source: WaitError::Interrupted };
-    let message = error.to_string();
-    let hint = error.hint().map(|hint| for_wallet(&hint, &context.command()));
+    let error = ProgramError::Wait { order, txid: Some(txid), source: WaitError::Interrupted };
+    let failure = error.failure(error.hint().map(|hint| for_wallet(&hint, &context.command())));
     let waiter = Arc::new(Mutex::new(waiter));
 
     let shared = Arc::clone(&waiter);
@@ -171,8 +173,8 @@ fn report_interruption(
             early.print(json);
         }
         early.store_interruption();
-        lines::failure(&message, hint.as_deref());
-        process::exit(Code::NotConfirmed as i32);
+        failure.print();
+        process::exit(failure.kind.exit_code().into());
     });
     if let Err(error) = caught {
         context.notices.warning(format_args!("Ctrl-C will end the wait for order {order} without a message: {error}"));

@@ -46,7 +46,6 @@ use super::context::{Context, command_for};
 use super::{Notices, ProgramError, Result};
 
 pub(super) use reporting::write_result;
-pub use sweep::SweepError;
 
 /// For [`Printed::done`].
 fn sent_in(transactions: impl IntoIterator<Item = Txid>) -> Option<String> {

@@ -21,6 +21,7 @@ use super::Printed;
 use super::phrase::{self, ExtensionArgs};
 use super::transfers::{LeftInPolicy, Summary, send_transfers};
 use crate::advice::CONTRACT_COMMANDS;
+use crate::error::SweepError;
 use crate::event_printer::print_events;
 use crate::options::{GapOption, Paying};
 use crate::person::file_or_person;
@@ -50,29 +51,6 @@ pub struct Sweep {
     pub keys_file: Option<PathBuf>,
     #[command(flatten)]
     pub paying: Paying,
-}
-
-#[derive(Debug, thiserror::Error)]
-pub enum SweepError {
-    /// `there` is the sum of all coins. None of them can be spent now, for these `reasons`.
-    #[error("there is nothing to sweep: {}", describe_rest(*there, reasons))]
-    Nothing { there: Amount, reasons: Vec<String> },
-    #[error("there is nothing to merge: at least two confirmed coins must be worth three times their fee")]
-    NothingToMerge,
-    #[error("the file holds no keys: write each on its own line, as 64 hexadecimal digits")]
-    NoKeys,
-    #[error("line {line} is not a private key: a key has 64 hexadecimal digits")]
-    NotAKey { line: usize },
-    #[error("that is this wallet itself: its coins are here already")]
-    SameWallet,
-}
-
-fn describe_rest(there: Amount, reasons: &[String]) -> String {
-    match (there == Amount::ZERO, reasons) {
-        (true, _) => "it holds no coins".to_owned(),
-        (false, []) => format!("it holds {there} TALLY, but none of that can be spent now"),
-        (false, reasons) => format!("it holds {there} TALLY, but {}", reasons.join(", and ")),
-    }
 }
 
 pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {

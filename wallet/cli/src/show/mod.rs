@@ -15,6 +15,7 @@ mod way;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
+use std::path::{self, Path};
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -25,13 +26,17 @@ use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
 use tally_primitives::parsing::printable;
 use tally_primitives::units::Height;
-use tally_process::{lines, wrap};
+use tally_process::failure::Failure;
+use tally_process::files::is_missing;
+use tally_process::wrap;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::query::{Kind, Query, as_id};
 
+use super::context::typed_credentials;
+use super::kinds::{self, Kind as ErrorKind};
 use super::wait::{WaitArgs, WaitError};
-use super::{Code, Notices, ProgramError};
+use super::{Notices, ProgramError};
 use locate::{Located, locate};
 use source::{Source, SourceArgs};
 
@@ -72,6 +77,14 @@ pub struct ShowArgs {
     source: SourceArgs,
 }
 
+impl ShowArgs {
+    /// Only a directory in it tells the name of a missing file from a name or an id.
+    fn names_missing_file(&self) -> bool {
+        let last = self.more_words.last().or(self.what.as_ref());
+        last.is_some_and(|word| word.contains(path::is_separator) && is_missing(Path::new(word)))
+    }
+}
+
 /// The same facts for people and for scripts.
 struct Shown {
     lines: Vec<String>,
@@ -104,16 +117,22 @@ enum ShowError {
 pub fn main(args: &ShowArgs, words: &[OsString]) -> ExitCode {
     let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
 
-    let message = error.to_string();
-    match message.strip_suffix('.').filter(|_| matches!(error, ShowError::NotFound(_)) && io::stderr().is_terminal()) {
-        Some(sentences) => fail_with_sentences(sentences),
-        None => lines::failure(&message, other_testnets(&error, words).or(error.hint()).as_deref()),
+    let kind = match error.kind() {
+        ErrorKind::NotFound if args.names_missing_file() => ErrorKind::FileMissing,
+        kind => kind.with_credentials(&typed_credentials(&args.source.as_global())),
+    };
+    let hint = other_testnets(&error, words).or(error.hint());
+    let mut failure = Failure::new(kind, error.to_string(), hint).with_facts(error.facts());
+
+    let is_for_terminal = matches!(error, ShowError::NotFound(_)) && io::stderr().is_terminal();
+    if let Some(sentences) = failure.message.strip_suffix('.').filter(|_| is_for_terminal) {
+        failure = from_sentences(kind, sentences);
     }
-    ExitCode::from(error.exit_code() as u8)
+    kinds::report(&failure)
 }
 
 /// The node's search answers in the sentences of its explorer. On a terminal, they look like every other error.
-fn fail_with_sentences(sentences: &str) {
+fn from_sentences(kind: ErrorKind, sentences: &str) -> Failure<ErrorKind> {
     let mut sentences = sentences.split(". ").map(|sentence| {
         let mut letters = sentence.chars();
         letters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(letters).collect::<String>()
@@ -121,7 +140,7 @@ fn fail_with_sentences(sentences: &str) {
 
     let problem = sentences.next().unwrap_or_default();
     let advice = sentences.collect::<Vec<_>>().join("; ");
-    lines::failure(&problem, Some(advice.as_str()).filter(|advice| !advice.is_empty()));
+    Failure::new(kind, problem, Some(advice).filter(|advice| !advice.is_empty()))
 }
 
 /// If no testnet runs here: the same command line for each one that runs elsewhere.
@@ -244,16 +263,27 @@ impl From<NodeError> for ShowError {
 }
 
 impl ShowError {
-    fn exit_code(&self) -> Code {
+    fn kind(&self) -> ErrorKind {
         match self {
-            Self::Usage(_) | Self::NamedNode(NodeError::Unknown { .. }) => Code::Usage,
-            Self::NotFound(_) | Self::Output(_) | Self::Node(ClientError::BadAnswer { .. }) => Code::Failure,
-            Self::Wait { .. } => Code::NotConfirmed,
+            Self::Usage(_) | Self::NamedNode(NodeError::Unknown { .. }) => ErrorKind::Usage,
+            Self::NotFound(_) => ErrorKind::NotFound,
+            Self::Output(_) => ErrorKind::Io,
+            Self::Wait { source, .. } => kinds::of_wait(source),
             Self::Testnet(_)
-            | Self::NamedNode(_)
-            | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => Code::Unreachable,
-            Self::Node(_) => Code::Refused,
-            Self::Wallet(error) => error.exit_code(),
+            | Self::NamedNode(NodeError::Down(_) | NodeError::Testnet(_))
+            | Self::Node(ClientError::Unreachable { .. } | ClientError::Timeout { .. }) => ErrorKind::NodeUnreachable,
+            Self::Node(ClientError::BadAnswer { .. }) => ErrorKind::BadAnswer,
+            Self::Node(ClientError::Unauthorized { .. } | ClientError::Untrusted { .. }) => ErrorKind::Unauthorized,
+            Self::Node(ClientError::Rpc(_)) => ErrorKind::NodeRefused,
+            Self::Wallet(error) => error.kind(),
+        }
+    }
+
+    fn facts(&self) -> Value {
+        match self {
+            Self::Wait { txid, .. } => json!({ "txid": txid }),
+            Self::Node(ClientError::Rpc(error)) => error.facts(),
+            _ => Value::Null,
         }
     }
 

@@ -49,6 +49,21 @@ pub struct SourceArgs {
     certificate: Option<PathBuf>,
 }
 
+impl SourceArgs {
+    /// The node and its credentials, as the wallet's options name them.
+    pub(super) fn as_global(&self) -> Global {
+        Global {
+            rpc: Vec::from_iter(self.rpc.clone()),
+            cookie: Vec::from_iter(self.cookie.clone()),
+            rpc_user: self.rpc_user.clone(),
+            rpc_password_file: self.rpc_password_file.clone(),
+            token_file: self.token_file.clone(),
+            certificate: self.certificate.clone(),
+            ..Global::default()
+        }
+    }
+}
+
 pub struct Source {
     pub node: Client,
     pub owners: Owners,
@@ -157,16 +172,7 @@ impl Source {
     }
 
     fn other(args: &SourceArgs, params: &Params) -> Result<Source> {
-        let options = Global {
-            rpc: Vec::from_iter(args.rpc.clone()),
-            cookie: Vec::from_iter(args.cookie.clone()),
-            rpc_user: args.rpc_user.clone(),
-            rpc_password_file: args.rpc_password_file.clone(),
-            token_file: args.token_file.clone(),
-            certificate: args.certificate.clone(),
-            ..Global::default()
-        };
-        let endpoint = typed_endpoint(&options, params).map_err(ProgramError::from)?;
+        let endpoint = typed_endpoint(&args.as_global(), params).map_err(ProgramError::from)?;
 
         let node = endpoint.client(Timeouts::default()).telling(lines::say);
         Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })

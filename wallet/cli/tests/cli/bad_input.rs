@@ -108,7 +108,7 @@ fn a_corrupt_wallet_file_is_reported() {
         }
         assert_eq!(fs::read(home.path("w")).unwrap(), bytes, "a damaged file is evidence, and stays as it is");
     }
-    home.run(&["--wallet", "none", "balance"]).fails_with(1, "there is no wallet file");
+    home.run(&["--wallet", "none", "balance"]).fails_with(2, "there is no wallet file");
     home.run(&["--wallet", ".", "balance"]).fails_with(1, "cannot read");
 }
 

@@ -10,6 +10,7 @@ mod gaps;
 mod gone;
 mod http;
 mod keys;
+mod kinds;
 mod labels;
 mod mail;
 mod mempool;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use tally_process::failure::for_people;
 use tally_testing::isolated;
 use tempfile::TempDir;
 
@@ -25,11 +26,20 @@ impl Outcome {
         serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// Checks that the run ended with this exit code, one line of error, at most one hint, and nothing else.
+    /// The error in the last line of standard error.
+    #[track_caller]
+    pub fn error(&self) -> Value {
+        let last = self.stderr.lines().last().unwrap_or_default();
+        let line: Value = serde_json::from_str(last).unwrap_or_else(|error| panic!("{error}: {self:?}"));
+        line["error"].clone()
+    }
+
+    /// Checks that the run ended with this exit code, one line of error, at most one hint, and nothing else
+    /// for people.
     #[track_caller]
     pub fn fails_with(&self, code: i32, text: &str) {
         assert_eq!(self.code, code, "{self:?}");
-        let before_commands = self.stderr.split("The everyday commands are:").next().unwrap_or_default();
+        let before_commands = for_people(&self.stderr).split("The everyday commands are:").next().unwrap_or_default();
         let lines: Vec<&str> = before_commands.lines().collect();
         let (first, rest) = lines.split_first().unwrap_or_else(|| panic!("no message: {self:?}"));
         assert!(first.starts_with("error: ") && first.contains(text), "{self:?}");

@@ -18,7 +18,7 @@ fn a_channel_goes_on_in_a_moved_folder() {
     assert_eq!(receiver.json(&["channel", "status", "chest/pay"])["state"], "open");
     // A state file that was moved alone needs the wallet on the command line.
     fs::rename(payer.path("chest/pay"), payer.path("pay")).unwrap();
-    let lost = receiver.error(1, &["channel", "status", "pay"]);
+    let lost = receiver.error(2, &["channel", "status", "pay"]);
     assert!(lost.contains("no wallet file") && lost.contains("--wallet"), "{lost}");
     // A new wallet would have other keys.
     assert!(lost.contains("wallet restore") && !lost.contains("wallet create"), "{lost}");
@@ -36,7 +36,7 @@ fn a_swap_takes_wallet_paths_as_arguments() {
     });
     let state = swap.state(0);
     let next = ["swap", "next", &state, "--yes"];
-    let lost = swap.bob[0].error(1, &next);
+    let lost = swap.bob[0].error(2, &next);
     assert!(lost.contains("no wallet file") && lost.contains("wallet restore"), "{lost}");
     // The order of the two wallets does not matter.
     let paid = there.json(&[&next[..], &["--other-wallet", here.file.to_str().unwrap()]].concat());

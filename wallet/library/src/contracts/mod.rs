@@ -339,13 +339,13 @@ pub enum ContractError {
     TooLittleTime { problem: String },
     #[error("this offer would lock your coins for more than two years, so nothing was accepted: {risk}")]
     LockTooLong { risk: String },
-    #[error("the partner's acceptance is missing: pass it to `wallet swap begin`")]
+    #[error("the partner's acceptance is missing")]
     NotAccepted,
 
     // Payment channels.
     #[error("this channel cannot be accepted: {problem}")]
     Unacceptable { problem: String },
-    #[error("you have accepted this opening already: `wallet channel status` shows the channel")]
+    #[error("you have accepted this opening already")]
     Accepted,
     #[error("the channel has {left} TALLY left to pay, after the fee of its last transaction")]
     Exhausted { left: Amount },
@@ -367,7 +367,7 @@ pub enum ContractError {
     Closed,
     #[error("this channel is over: its first transaction was cancelled")]
     Cancelled,
-    #[error("the first transaction was replaced: `wallet channel status` prints the new opening for the receiver")]
+    #[error("the first transaction was replaced")]
     Replaced,
     #[error(
         "the channel's coin is gone: no block has the payer's first transaction, so your payments are worth nothing now"

@@ -173,9 +173,7 @@ pub(crate) fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: 
     };
     let reason = match snapshot.promised.get(&outpoint) {
         _ if wallet.file.state().frozen.contains(&outpoint) => "it is frozen".to_owned(),
-        Some(by) => {
-            format!("your payment {by} spends it, but the node lacks that payment now (`wallet cancel` frees the coin)")
-        }
+        Some(by) => return WalletError::CoinPromised { coin: outpoint, by: *by },
         None => coin.why_not(snapshot.height, wallet.params.coinbase_maturity),
     };
     CoinError { outpoint, reason }.into()

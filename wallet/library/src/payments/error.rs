@@ -80,6 +80,10 @@ pub enum WalletError {
     Waiting(#[from] WaitingError),
     #[error(transparent)]
     Coin(#[from] CoinError),
+    #[error("the coin {coin} cannot be spent: your payment {by} spends it, but the node lacks that payment now")]
+    CoinPromised { coin: OutPoint, by: Txid },
+    #[error("the coin {coin} cannot be spent: it is not under this policy, or still locked")]
+    CoinOutsidePolicy { coin: OutPoint },
     #[error("this wallet has no coin {coin}")]
     NoSuchCoin { coin: OutPoint },
 }
@@ -172,10 +176,7 @@ pub enum WaitingError {
     Confirmed { txid: Txid },
     #[error("{txid} spends coins that are not this wallet's: only the payer can replace it")]
     NotOurs { txid: Txid },
-    #[error(
-        "this transaction would replace {}, whose recipients would never be paid. To do that anyway, add --replace",
-        list_txids(payments)
-    )]
+    #[error("this transaction would replace {}, whose recipients would never be paid", list_txids(payments))]
     Replaces { payments: Vec<Txid> },
     #[error("replacing {txid} would remove its descendant {descendant}: raise the descendant's fee instead")]
     HasDescendant { txid: Txid, descendant: Txid },

@@ -49,7 +49,7 @@ pub enum PartialError {
     Incomplete { input: usize, missing: Vec<Vec<Condition>>, names: KeyNames },
     #[error("no coin can be spent yet: the first opens {}", opens.text(&Default::default()))]
     Locked { opens: Condition },
-    #[error("there is no way {number}: the policy has {ways} (`wallet policy show` lists them)")]
+    #[error("there is no way {number}: the policy has {ways}")]
     NoSuchWay { number: usize, ways: usize },
 }
 

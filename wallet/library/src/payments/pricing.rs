@@ -9,8 +9,6 @@
 //! - In light mode, only `speed-up` pays for ancestors.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, FeeRate};
 use tally_rpc::mempool::{MempoolEntry, SizeStep};
@@ -468,20 +466,4 @@ pub enum RateSource {
     Minimum,
     Replacement,
     Raised,
-}
-
-impl fmt::Display for RateSource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RateSource::Given => f.write_str("as asked"),
-            RateSource::Estimate { blocks: NEXT_BLOCK } => f.write_str("estimate for the next block"),
-            RateSource::Estimate { blocks } => write!(f, "estimate for {blocks} blocks"),
-            RateSource::Peers => {
-                f.write_str("the peers' minimum; light mode has no estimate, so use --fee-rate if blocks are full")
-            }
-            RateSource::Replacement => f.write_str("the minimum for a replacement"),
-            RateSource::Raised => f.write_str("a step above what it pays now"),
-            RateSource::Minimum => f.write_str("the node's minimum; it has no estimate yet"),
-        }
-    }
 }

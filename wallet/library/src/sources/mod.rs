@@ -42,7 +42,7 @@ pub enum NodesError {
     Unreachable {
         /// One line for each node.
         reasons: Vec<String>,
-        /// The directory of their local testnet, if that is stopped.
+        /// The directory of their local testnet, if they are all down.
         testnet: Option<PathBuf>,
         /// Whether a node runs all the same: it is starting or slow, or its answer makes no sense.
         is_running: bool,
@@ -512,8 +512,8 @@ impl RpcNodes {
 
     /// Why no node can be used.
     fn failure(&self, reasons: Vec<String>, is_any_unreachable: bool) -> NodesError {
-        if let Some(directory) = self.stopped_testnet() {
-            let reasons = vec![format!("the local testnet in {} is stopped", directory.display())];
+        if let Some(directory) = self.testnet_of_stopped_nodes() {
+            let reasons = vec![self.describe_stopped(directory)];
             return NodesError::Unreachable { reasons, testnet: Some(directory.to_owned()), is_running: false };
         }
 
@@ -524,9 +524,26 @@ impl RpcNodes {
         }
     }
 
+    /// The testnet in `directory` may run without the nodes of this wallet.
+    fn describe_stopped(&self, directory: &Path) -> String {
+        let testnet = format!("the local testnet in {}", directory.display());
+        if !LocalTestnet::at(directory).is_some_and(|testnet| testnet.is_running()) {
+            return format!("{testnet} is stopped");
+        }
+
+        let names = self.nodes.iter().filter_map(|node| match &node.endpoint.auth {
+            Auth::CookieFile(cookie) => cookie.parent()?.file_name()?.to_str(),
+            _ => None,
+        });
+        match Vec::from_iter(names)[..] {
+            [name] => format!("{name} of {testnet} is down"),
+            ref names => format!("{} of {testnet} are down", names.join(", ")),
+        }
+    }
+
     /// The directory of the local testnet that these nodes belong to, if none of them runs. A node removes its cookie when it stops, but
     /// `testnet up` leaves the network's files beside the nodes' directories.
-    fn stopped_testnet(&self) -> Option<&Path> {
+    fn testnet_of_stopped_nodes(&self) -> Option<&Path> {
         let mut found = None;
         for node in &self.nodes {
             // A wallet's settings name the cookies of a testnet.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
-use tally_wallet_core::ledger::{CoinError, OwnedCoin, Snapshot, saturating_sum, sum};
+use tally_wallet_core::ledger::{OwnedCoin, Snapshot, saturating_sum, sum};
 use tally_wallet_core::orders::{
     Agreement, Circumstances, CoinChoice, Command, Intent, OrderId, OrderRef, SendRequest,
 };
@@ -21,8 +21,6 @@ use crate::payments::{
     OnlineWallet, Result, SpendableCoins, SyncedState, Wallet, WalletError, WithheldReason, WithheldSum, history,
     why_not_spendable,
 };
-
-const NOT_THERE: &str = "it is not under this policy, or still locked (see `wallet policy coins`)";
 
 impl LockedWallet {
     /// Plans the next transaction of an order.
@@ -235,7 +233,7 @@ fn take_named(
     let named = Vec::from_iter(named.iter().copied().collect::<BTreeSet<OutPoint>>());
     let coins = spendable.named_coins(&named, |outpoint| match &spendable.signer {
         None => why_not_spendable(wallet, snapshot, outpoint),
-        Some(_) => CoinError { outpoint, reason: NOT_THERE.to_owned() }.into(),
+        Some(_) => WalletError::CoinOutsidePolicy { coin: outpoint },
     })?;
 
     if !named.is_empty() {

@@ -10,7 +10,7 @@ use tally_process::terminal::has_unicode;
 use tally_wallet_core::ledger::{OwnedCoin, saturating_sum};
 use tally_wallet_core::plan::Payment;
 use tally_wallet_library::payments::WithheldSum;
-use tally_wallet_library::payments::pricing::Price;
+use tally_wallet_library::payments::pricing::{NEXT_BLOCK, Price, RateSource};
 use tally_wallet_library::payments::removal::Removed;
 use tally_wallet_library::spending::{EarlierPayment, Payee, PaymentDetails, Plan, PlanKind};
 
@@ -49,7 +49,11 @@ pub(super) fn of(context: &Context, plan: &Plan) -> String {
         PlanKind::SpeedUp { parent, old_rate, unsent_order, added } => {
             let Payment { fee, size, .. } = payment;
             lines.push(format!("Speed up {parent}"));
-            lines.push(format!("from {old_rate}, with its unconfirmed ancestors, to {}: {}", price.rate, price.source));
+            lines.push(format!(
+                "from {old_rate}, with its unconfirmed ancestors, to {}: {}",
+                price.rate,
+                describe_source(price.source)
+            ));
             lines.push(format!("Fee     {fee:>17} TALLY  ({size} bytes, and {} for parents)", price.fee_for_parents()));
             lines.push(format!("Back    {:>17} TALLY", payment.amount()));
             lines.extend(added.iter().map(added_line));
@@ -189,7 +193,7 @@ pub(in crate::commands) fn fee_line(payment: &Payment, price: &Price) -> String 
 
 /// What the fee pays for: the transaction's own bytes, and perhaps its parents. It may also take in small change.
 pub(in crate::commands) fn fee_parts(payment: &Payment, price: &Price) -> Vec<String> {
-    let mut parts = vec![format!("{} bytes at {}: {}", payment.size, price.rate, price.source)];
+    let mut parts = vec![format!("{} bytes at {}: {}", payment.size, price.rate, describe_source(price.source))];
 
     let for_parents = price.fee_for_parents();
     if for_parents > Amount::ZERO {
@@ -203,4 +207,18 @@ pub(in crate::commands) fn fee_parts(payment: &Payment, price: &Price) -> Vec<St
 fn small_change(payment: &Payment, price: &Price) -> Option<String> {
     let excess = payment.fee.checked_sub(price.fee_for(payment.size)).filter(|excess| *excess > Amount::ZERO)?;
     payment.change.is_none().then(|| format!("and {excess} of change, which is not worth an output"))
+}
+
+/// Why a payment has its fee rate.
+fn describe_source(source: RateSource) -> String {
+    let text = match source {
+        RateSource::Given => "as asked",
+        RateSource::Estimate { blocks: NEXT_BLOCK } => "estimate for the next block",
+        RateSource::Estimate { blocks } => return format!("estimate for {blocks} blocks"),
+        RateSource::Peers => "the peers' minimum; light mode has no estimate, so use --fee-rate if blocks are full",
+        RateSource::Replacement => "the minimum for a replacement",
+        RateSource::Raised => "a step above what it pays now",
+        RateSource::Minimum => "the node's minimum; it has no estimate yet",
+    };
+    text.to_owned()
 }

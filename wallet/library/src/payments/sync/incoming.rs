@@ -137,7 +137,7 @@ impl Incoming<'_> {
             1 => format!("the reward {txids} of {amount} TALLY is lost: a reorganisation removed its block"),
             _ => format!("the rewards {txids}, {amount} TALLY in all, are lost: a reorganisation removed their blocks"),
         };
-        self.changes.news.push(format!("warning: {loss}; look at `wallet history`"));
+        self.changes.news.push(format!("warning: {loss}"));
     }
 
     /// A lost payment may come back, itself or as its fee bump.
@@ -296,9 +296,7 @@ impl Incoming<'_> {
 
     fn report_loss(&mut self, txid: Txid, loss: EndedPayment, reason: &str) {
         let amount = loss.received.max(loss.paid);
-        let warning =
-            format!("warning: the payment {txid} of {amount} TALLY is lost: {reason}; look at `wallet history`");
-        self.changes.news.push(warning);
+        self.changes.news.push(format!("warning: the payment {txid} of {amount} TALLY is lost: {reason}"));
         self.changes.ended.insert(txid, Some(loss));
     }
 

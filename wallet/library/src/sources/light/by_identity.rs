@@ -31,15 +31,13 @@ pub struct Call {
 }
 
 impl Call {
-    /// Asks the public nodes at `seeds` (`host:port`) for the way.
-    pub fn connect(id: NodeId, seeds: &[String], key: NodeKey, genesis: BlockHash) -> io::Result<Call> {
+    /// Asks the public nodes at `seeds` (`host:port`) for the way. Without any, the error ends with `advice`.
+    pub fn connect(id: NodeId, seeds: &[String], advice: &str, key: NodeKey, genesis: BlockHash) -> io::Result<Call> {
         let found = look_up_all(seeds);
         let mut waiting = found.recv().unwrap_or_default();
         if waiting.is_empty() {
             let problem = if seeds.is_empty() { "no public node is known" } else { "no seed's name is found" };
-            return Err(io::Error::other(format!(
-                "{problem}, so nobody can be asked for it: name one with --seed HOST:PORT"
-            )));
+            return Err(io::Error::other(format!("{problem}, so nobody can be asked for it{advice}")));
         }
         let socket = tally_quic::bind((Ipv6Addr::UNSPECIFIED, 0).into())
             .or_else(|_| tally_quic::bind((Ipv4Addr::UNSPECIFIED, 0).into()))?;

@@ -55,6 +55,8 @@ pub struct Ways {
     pub proxy: Option<ProxyAddress>,
     /// Public nodes as `host:port`, which are asked for peers without an address.
     pub seeds: Vec<String>,
+    /// See [`LightClient::with_seed_advice`].
+    pub seed_advice: &'static str,
 }
 
 hide_in_debug!(Link);
@@ -89,7 +91,8 @@ impl Link {
         let (line, (connection, encoder)) = match (peer.identity_alone(), &ways.proxy) {
             (Some(_), Some(_)) => return Err(PeerFault::BesideProxy),
             (Some(id), None) => {
-                let call = Call::connect(id, &ways.seeds, key, params.genesis_hash()).map_err(unreachable)?;
+                let call = Call::connect(id, &ways.seeds, ways.seed_advice, key, params.genesis_hash())
+                    .map_err(unreachable)?;
                 (Line::Quic(Box::new(call)), PeerConnection::opened(params.magic))
             }
             (None, proxy) => {
@@ -422,8 +425,8 @@ impl LightClient {
     ) -> LightClient {
         let public = seeds.iter().chain(&addresses).filter(|peer| peer.identity_alone().is_none());
         let usual = params.seeds.iter().map(|seed| with_default_port(seed, params.peer_port));
-        let ways =
-            Ways { proxy, seeds: public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect() };
+        let seeds = public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect();
+        let ways = Ways { proxy, seeds, seed_advice: "" };
         let (links, question, deadline) = (addresses.iter().map(|_| None).collect(), Vec::new(), Instant::now());
         let calls = Calls {
             addresses,
@@ -438,6 +441,12 @@ impl LightClient {
             events,
         };
         LightClient { wallet, peers: Vec::new(), calls, known: None }
+    }
+
+    /// Sets the end of the error about a peer that cannot be found without a seed: how the user names one.
+    pub fn with_seed_advice(mut self, advice: &'static str) -> LightClient {
+        self.calls.ways.seed_advice = advice;
+        self
     }
 
     pub fn peer_count(&self) -> usize {
