@@ -14,11 +14,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use subtle::ConstantTimeEq;
 use tally_net::attack::Pace;
-use tally_net::files::{self, Error, Layout};
+use tally_net::files::{self, Error, Kind, Layout};
 use tally_net::network::saved::restore;
 use tally_net::testnet::Outcome;
 use tally_net::web::{TOKEN_BYTES, new_token};
 use tally_primitives::hash::Fingerprint;
+use tally_process::failure::Failure;
 use tally_process::system::{CommandExt, OPENER};
 use tally_process::threads;
 use tally_rpc::client;
@@ -227,11 +228,10 @@ impl Client {
         }
         let answer: Value = response.body_mut().read_json().map_err(|error| unreadable(&url, &error))?;
         let text = |name: &str| answer[name].as_str().map(str::to_owned);
-        Err(Error::Refused {
-            message: text("error").unwrap_or_else(|| format!("{url} answers with {status}")),
-            hint: text("hint"),
-            code: answer["code"].as_u64().and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
-        })
+
+        let kind = Kind::named(answer["kind"].as_str(), answer["code"].as_i64());
+        let message = text("error").unwrap_or_else(|| format!("{url} answers with {status}"));
+        Err(Error::Refused(Failure::new(kind, message, text("hint")).with_facts(answer["facts"].clone())))
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 
 use serde::Deserialize;
 use serde_json::json;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::{Wallet, people};
 use tally_net::nodes::client;
 use tally_net::testnet::Testnet;
@@ -19,10 +19,6 @@ use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Payment};
 use tally_testnet_core::refusal::Refusal;
-
-/// The wallet's exit codes for "not enough funds" and "no node reachable".
-const NOT_ENOUGH: u8 = 3;
-const NO_NODE: u8 = 5;
 
 #[derive(Deserialize)]
 #[serde(untagged)]
@@ -57,14 +53,14 @@ impl Bumper {
             return match wallet.ask(&["bump", "--keep-descendants", "--yes", "--json", &txid.to_string()]) {
                 Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.obstacles(), ..sent })),
                 Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
-                Err(error) if error.exit_code() == NOT_ENOUGH => {
-                    Err(Refusal::plain("refusal.bump-money").with_code(NOT_ENOUGH).into())
+                Err(error) if error.kind() == Kind::NotEnoughFunds => {
+                    Err(Refusal::plain("refusal.bump-money").with_code(error.exit_code()).into())
                 }
                 // A block may have confirmed it since the check.
                 Err(error) => Err(find_refusal(&client, txid).ok().flatten().map_or(error, Error::from)),
             };
         }
-        Err(Refusal::plain("pay.no-node").with_code(NO_NODE).into())
+        Err(Refusal::plain("pay.no-node").with_code(Kind::NodeUnreachable.exit_code()).into())
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 use tally_kernels::NonceSearch;
 use tally_net::attack::Pace;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::people;
 use tally_net::network::saved::restore::{Reply, Request};
 use tally_net::nodes::{delay, raw_block};
@@ -432,7 +432,7 @@ impl Controls {
                 Ok(model::describe_signed(&signed, receiver.address.lock))
             }
             // Signing needs no node, so the only thing that can be missing is the key.
-            Err(Error::Refused { message, .. }) => Ok(Answer::NotSigned { refused: message }),
+            Err(Error::Refused(failure)) => Ok(Answer::NotSigned { refused: failure.message }),
             Err(error) => Err(error),
         }
     }
@@ -457,15 +457,10 @@ fn begins_relay(action: &Action) -> bool {
 }
 
 /// The wallet's hint for a very high fee names an option that only the wallet has.
-///
-/// Only the hint identifies this error: the wallet has no exit code of its own for it.
 fn reword_fee_hint(error: Error) -> Error {
-    match error {
-        Error::Refused { message, hint: Some(hint), code } if hint.contains("--max-fee") => {
-            let hint = "choose a lower fee rate, or pay with `wallet send`, which has --max-fee";
-            Error::Refused { message, hint: Some(hint.to_owned()), code }
-        }
-        error => error,
+    match error.kind() {
+        Kind::FeeTooHigh => error.with_hint("choose a lower fee rate, or pay with `wallet send`, which has --max-fee"),
+        _ => error,
     }
 }
 

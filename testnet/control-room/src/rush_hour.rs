@@ -16,7 +16,7 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::json;
-use tally_net::files::{Error, MINER};
+use tally_net::files::{Error, Kind, MINER};
 use tally_net::network::rules;
 use tally_net::testnet::{PayOptions, Testnet};
 use tally_primitives::address::Address;
@@ -45,9 +45,6 @@ const RELAY_LIMIT: Duration = Duration::from_secs(3);
 
 /// How often the block with the crowd's coins is mined, if it loses against another one.
 const MAX_FUNDING_BLOCKS: u32 = 5;
-
-/// The wallet's exit code for "not enough funds".
-const NOT_ENOUGH: u8 = 3;
 
 pub struct RushHour {
     net: Arc<Testnet>,
@@ -175,13 +172,13 @@ impl RushHour {
             let options = PayOptions { node: Some(&node.name), ..PayOptions::default() };
             match self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), options) {
                 Ok(_) => return Ok(ActiveCrowd { reward_blocks: mined, ..active }),
-                Err(error) if error.exit_code() == NOT_ENOUGH => {}
+                Err(error) if error.kind() == Kind::NotEnoughFunds => {}
                 Err(error) => return Err(error),
             }
         }
 
         let refusal = Refusal::new("refusal.crowd-money", json!({ "amount": BUDGET_TALLY }));
-        Err(refusal.with_hint("hint.pay-miner").with_code(NOT_ENOUGH).into())
+        Err(refusal.with_hint("hint.pay-miner").with_code(Kind::NotEnoughFunds.exit_code()).into())
     }
 
     /// Asks again if the node returns with only a part of the blocks.

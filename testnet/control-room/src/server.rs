@@ -22,8 +22,9 @@ use maud::{DOCTYPE, PreEscaped, html};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_primitives::hash::BlockHash;
+use tally_process::failure::Failure;
 use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 use tally_tls::server::ServerCertificate;
@@ -318,10 +319,10 @@ async fn state(State(app): State<App>, request: Parts) -> Response {
 /// The bytes that a block's hash is made of. Like the explorer, this is for everybody.
 async fn block(State(app): State<App>, Path(hash): Path<String>) -> Response {
     let Ok(hash) = hash.parse::<BlockHash>() else {
-        return refusal(StatusCode::BAD_REQUEST, "a block's hash has 64 hex digits", None, 2);
+        return refusal(StatusCode::BAD_REQUEST, "a block's hash has 64 hex digits", None, Kind::Usage);
     };
     let Ok(place) = Arc::clone(&app.blocks_at_once).try_acquire_owned() else {
-        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many requests at the same time", None, 1);
+        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many requests at the same time", None, Kind::Other);
     };
     let found = tokio::task::spawn_blocking(move || {
         let _place = place;
@@ -329,8 +330,8 @@ async fn block(State(app): State<App>, Path(hash): Path<String>) -> Response {
     });
     match found.await {
         Ok(Ok(block)) => Json(block).into_response(),
-        Ok(Err(error)) => refusal(StatusCode::NOT_FOUND, &error.to_string(), None, error.exit_code()),
-        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
+        Ok(Err(error)) => refusal(StatusCode::NOT_FOUND, &error.to_string(), None, error.kind()),
+        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, Kind::Other),
     }
 }
 
@@ -360,7 +361,7 @@ async fn events(
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
     let Ok(place) = Arc::clone(&app.pages).try_acquire_owned() else {
-        return refusal(StatusCode::SERVICE_UNAVAILABLE, "too many pages are open", Some("close one"), 1);
+        return refusal(StatusCode::SERVICE_UNAVAILABLE, "too many pages are open", Some("close one"), Kind::Other);
     };
     let (first, batches) = app.hub.join();
     let pass = app.door.zip(pass.map(|Extension(pass)| pass));
@@ -455,10 +456,10 @@ async fn refuse_stranger(app: &App, request: Request) -> Response {
     let _ = timeout(STRANGERS_BODY_LIMIT, to_bytes(request.into_body(), MAX_BODY_BYTES)).await;
     if app.controls.is_none() {
         let hint = "control its nodes where they run, for example with docker or kubectl";
-        return refusal(StatusCode::CONFLICT, "this page only shows the network", Some(hint), 1);
+        return refusal(StatusCode::CONFLICT, "this page only shows the network", Some(hint), Kind::Other);
     }
     let hint = "open the address that `testnet up` printed, with #token=… at its end";
-    refusal(StatusCode::UNAUTHORIZED, "controls need the token", Some(hint), 1)
+    refusal(StatusCode::UNAUTHORIZED, "controls need the token", Some(hint), Kind::Other)
 }
 
 /// `POST /api/save`, for `testnet save`: saves the network as `saved.tar.gz` in its own directory. The client gets no
@@ -494,11 +495,16 @@ async fn attack(State(app): State<App>, request: Request) -> Response {
     let body = timeout(BODY_LIMIT, to_bytes(request.into_body(), MAX_ATTACK_BYTES)).await;
     let state = body.ok().and_then(|body| serde_json::from_slice::<Option<AttackState>>(&body.ok()?).ok());
     let Some(state) = state else {
-        return refusal(StatusCode::BAD_REQUEST, "expected the state of an attack, as JSON of at most 4 MiB", None, 2);
+        return refusal(
+            StatusCode::BAD_REQUEST,
+            "expected the state of an attack, as JSON of at most 4 MiB",
+            None,
+            Kind::Usage,
+        );
     };
     match tokio::task::spawn_blocking(move || controls.follow_attack(state)).await {
         Ok(reply) => Json(reply).into_response(),
-        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
+        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, Kind::Other),
     }
 }
 
@@ -528,8 +534,8 @@ async fn control(State(app): State<App>, request: Request) -> Response {
 async fn read_json<T: DeserializeOwned>(request: Request) -> Result<T, Response> {
     match timeout(BODY_LIMIT, Json::<T>::from_request(request, &())).await {
         Ok(Ok(Json(value))) => Ok(value),
-        Ok(Err(rejection)) => Err(refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, 2)),
-        Err(_) => Err(refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, 1)),
+        Ok(Err(rejection)) => Err(refusal(StatusCode::BAD_REQUEST, &rejection.body_text(), None, Kind::Usage)),
+        Err(_) => Err(refusal(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time", None, Kind::Other)),
     }
 }
 
@@ -541,7 +547,12 @@ async fn carry_out(
 ) -> Response {
     let Some(turn) = app.queue.turn(priority).await else {
         let hint = "this one was not carried out; send it again later";
-        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many controls wait for their turn", Some(hint), 1);
+        return refusal(
+            StatusCode::TOO_MANY_REQUESTS,
+            "too many controls wait for their turn",
+            Some(hint),
+            Kind::Other,
+        );
     };
     let done = tokio::task::spawn_blocking(move || {
         let _turn = turn;
@@ -551,22 +562,31 @@ async fn carry_out(
         Ok(Ok(reply)) => Json(reply).into_response(),
         Ok(Err(error)) => {
             let status = if error.exit_code() == 2 { StatusCode::BAD_REQUEST } else { StatusCode::CONFLICT };
-            match error {
-                Error::Refusal(refusal) => (status, Json(refusal.to_json())).into_response(),
-                error => refusal(status, &error.to_string(), error.hint().as_deref(), error.exit_code()),
-            }
+            let mut answer = match &error {
+                Error::Refusal(refusal) => refusal.to_json(),
+                error => to_json(&error.failure()),
+            };
+            answer["kind"] = json!(error.kind());
+            (status, Json(answer)).into_response()
         }
-        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, 1),
+        Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, Kind::Other),
     }
 }
 
-/// An answer with an error. `code` becomes the exit code of the subcommand that sent the request.
-fn refusal(status: StatusCode, error: &str, hint: Option<&str>, code: u8) -> Response {
-    let mut answer = json!({ "error": error, "code": code });
-    if let Some(hint) = hint {
+fn refusal(status: StatusCode, error: &str, hint: Option<&str>, kind: Kind) -> Response {
+    (status, Json(to_json(&Failure::new(kind, error, hint.map(str::to_owned))))).into_response()
+}
+
+/// The answer with an error. The subcommand that sent the request fails with the same kind and facts.
+fn to_json(failure: &Failure<Kind>) -> Value {
+    let mut answer = json!({ "error": failure.message, "kind": failure.kind, "code": failure.kind.exit_code() });
+    if let Some(hint) = &failure.hint {
         answer["hint"] = json!(hint);
     }
-    (status, Json(answer)).into_response()
+    if !failure.facts.is_empty() {
+        answer["facts"] = json!(failure.facts);
+    }
+    answer
 }
 
 /// The scripts of this server. The first one starts the page.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 use tally_control_room::access::Client;
 use tally_net::attack::{self, AttackContext, AttackNetworkConfig, AttackScreen, Outcome, Pace, Series};
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::Programs;
 use tally_net::terminal::{Interrupts, number_in, pass_or_fail, print_json, print_line, tell_line};
 use tally_process::lines::say;
@@ -169,7 +169,7 @@ fn require_one_chain(layout: &Layout) -> Result<(), Error> {
         _ => return Ok(()),
     };
 
-    Err(Error::Refused { message: message.to_owned(), hint: Some(report.state_lines().join(" ")), code: 5 })
+    Err(Error::new(Kind::NotInSync, message).with_hint(&report.state_lines().join(" ")))
 }
 
 fn on_own_network(

@@ -3,12 +3,13 @@
 
 use clap::{Args as ClapArgs, value_parser};
 use serde_json::json;
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::{NodeState, Programs, State, Wallet, people};
 use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
 use tally_net::testnet::Survey;
 use tally_present::human::counted;
+use tally_process::failure::Failure;
 use tally_process::lines::say;
 use tally_rpc::node_file::REFUSED_FILE;
 use tally_testnet_core::answer::{Answer, Pair};
@@ -22,9 +23,6 @@ use super::{CommonArgs, nodes, parse_node, requests};
 /// Why a network stands still that somebody left in the middle of a lesson.
 pub const ATTACK_WAITS: &str = "note: an attack waits to go on, and all miners are paused; continue it where it was \
                                 started. `testnet stop-attack` ends it";
-
-/// The exit code of `wallet send` for a payment without an answer.
-const NO_ANSWER: u8 = 5;
 
 pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
@@ -51,11 +49,11 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
             if common.json {
                 print_done(true, &action.reply(&answer), String::new)?;
             }
-            Err(Error::Refused {
-                message: format!("no node has answered: the payment {} may have been sent", payment.txid),
-                hint: Some("do not pay again: the wallet sends it again automatically until a node answers".to_owned()),
-                code: NO_ANSWER,
-            })
+
+            let message = format!("no node has answered: the payment {} may have been sent", payment.txid);
+            let hint = "do not pay again: the wallet sends it again automatically until a node answers";
+            let failure = Failure::new(Kind::MaybeSent, message, Some(hint.to_owned()));
+            Err(Error::Refused(failure.with_facts(json!({ "txid": payment.txid }))))
         }
         _ => print_done(common.json, &action.reply(&answer), || in_words(action, &answer)),
     }

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{ArgGroup, Args as ClapArgs};
@@ -11,9 +11,10 @@ use tally_examiner::examine;
 use tally_examiner::report::{Score, score, to_json, to_junit};
 use tally_examiner::stages::{Question, RuleId, STAGES};
 use tally_examiner::student::Given;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::programs::{self, Programs};
 use tally_net::terminal::{print_json, print_line};
+use tally_process::files::is_missing;
 use tally_process::server::ServerAddress;
 use tally_process::system::CommandExt;
 
@@ -88,6 +89,12 @@ fn find(server: &ServerAddress) -> Result<SocketAddr, Error> {
     address.or(found.first()).copied().ok_or_else(|| Error::bad(format!("{place} has no address")))
 }
 
+/// A program without a directory in its name is not a file, but is looked for on the `PATH`.
+fn names_missing_file(args: &ExamineArgs) -> bool {
+    let program = args.program.first().map(Path::new).filter(|program| program.components().count() > 1);
+    args.network.as_deref().into_iter().chain(program).any(is_missing)
+}
+
 pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     if let (Some(path), true) = (&args.network, args.write_network) {
         return tally_examiner::write_network(path).map_err(Error::other);
@@ -128,7 +135,10 @@ pub fn run(args: &ExamineArgs) -> Result<(), Error> {
         }
         let _ = print_line(&answer.in_words());
     })
-    .map_err(Error::other)?;
+    .map_err(|error| match names_missing_file(args) {
+        true => Error::new(Kind::FileMissing, error),
+        false => Error::other(error),
+    })?;
     if answers.is_empty() {
         return Err(Error::bad("no question of these stages is about these rules"));
     }

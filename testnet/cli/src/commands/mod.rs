@@ -42,8 +42,9 @@ use tally_net::network::MAX_RATE;
 use tally_net::terminal::written;
 use tally_present::human::HashRate;
 use tally_present::names::Name;
+use tally_process::failure::{self, Failure};
 use tally_process::help::{self, Groups};
-use tally_process::{arguments, lines, shell};
+use tally_process::{arguments, shell};
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::words::whole;
 
@@ -67,11 +68,13 @@ use up::UpArgs;
 /// The command line starts with the program's name. Wrong usage ends the process.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments = Vec::from_iter(arguments);
+    failure::choose_format(&arguments);
+
     tally_process::threads::stop_when_refused(|| match parse(arguments.clone()).and_then(run) {
         // A closed output is no error: `| head -1` has read enough.
         Ok(()) | Err(Error::NobodyReads) => ExitCode::SUCCESS,
         Err(error) => {
-            lines::failure(&error.to_string(), hint(&error, &arguments).as_deref());
+            Failure { hint: hint(&error, &arguments), ..error.failure() }.print();
             ExitCode::from(error.exit_code())
         }
     })

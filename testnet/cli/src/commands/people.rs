@@ -2,7 +2,7 @@
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
-use tally_net::files::{Error, Layout, MINER, PEOPLE};
+use tally_net::files::{Error, Kind, Layout, MINER, PEOPLE};
 use tally_net::network::people::{self, Added, parse_name};
 use tally_net::network::seed::Seed;
 use tally_net::network::{Programs, Settings, State, Wallet, wallets};
@@ -32,9 +32,6 @@ pub struct PersonArgs {
     #[command(flatten)]
     pub common: CommonArgs,
 }
-
-/// The exit code of the wallet program if the wallet has too little money.
-const NOT_ENOUGH_FUNDS: u8 = 3;
 
 #[derive(Serialize)]
 struct Introduced {
@@ -142,7 +139,7 @@ fn give(
                 }
                 return Ok((from, sent.txid));
             }
-            Err(Error::Refused { code: NOT_ENOUGH_FUNDS, .. }) => last_asked = from,
+            Err(error) if error.kind() == Kind::NotEnoughFunds => last_asked = from,
             Err(error) => return Err(error),
         }
     }
@@ -150,11 +147,8 @@ fn give(
         true => "`testnet mine --blocks 100` earns more for the miners' wallet, or give less with --with",
         false => "give less with --with",
     };
-    Err(Error::Refused {
-        message: format!("no wallet has {amount} TALLY, not even that of {last_asked}"),
-        hint: Some(hint.to_owned()),
-        code: NOT_ENOUGH_FUNDS,
-    })
+    let message = format!("no wallet has {amount} TALLY, not even that of {last_asked}");
+    Err(Error::new(Kind::NotEnoughFunds, message).with_hint(hint))
 }
 
 fn in_words(introduced: &Introduced, is_new: bool) -> String {

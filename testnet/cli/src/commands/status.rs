@@ -9,7 +9,7 @@ use serde::Serialize;
 use tally_control_room::access::ControlFile;
 use tally_local::testnet::NODE_LOCK_FILE;
 use tally_net::attack::attack_waits;
-use tally_net::files::{Error, Layout, PEOPLE};
+use tally_net::files::{Error, Kind, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
 use tally_net::nodes::homes::{Traversal, calls};
 use tally_net::nodes::{Health, Watch, our_processes};
@@ -167,7 +167,7 @@ impl Report {
     pub fn require_answer(&self) -> Result<(), Error> {
         if self.state.agreement == Agreement::NoAnswer {
             let hint = format!("`testnet restart node-1{}` starts one", self.dir_option);
-            return Err(Error::Refused { message: "no node answers".to_owned(), hint: Some(hint), code: 5 });
+            return Err(Error::new(Kind::NodeUnreachable, "no node answers").with_hint(&hint));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::{as_sentences, reword_fee_hint};
 
 #[test]
 fn only_the_hint_about_fees_is_reworded() {
-    let high_fee = b"error: the fee is too high\nhint: to pay it anyway, allow it with --max-fee AMOUNT\n";
+    let high_fee = br#"{"error":{"kind":"fee_too_high","message":"the fee is too high","hint":"allow it"}}"#;
     let reworded = reword_fee_hint(Error::said(high_fee, Some(1)));
     assert_eq!(reworded.to_string(), "the fee is too high");
     assert!(reworded.hint().is_some_and(|hint| hint.starts_with("choose a lower fee rate")));

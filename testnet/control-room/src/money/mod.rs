@@ -90,7 +90,7 @@ impl Money {
 
         let outline = Wallet::of(&self.wallet_program, &self.layout, name).outline();
         // A wallet that refuses would refuse again.
-        if matches!(outline, Ok(_) | Err(Error::Refused { .. })) {
+        if matches!(outline, Ok(_) | Err(Error::Refused(_))) {
             person.written = written;
         }
         let Ok(outline) = outline else { return };

@@ -382,7 +382,10 @@ fn the_wallet_pays_and_its_refusal_is_passed_on() {
     fs::write(fixture.layout.dir().join("script"), "echo 'error: not enough' >&2; echo 'hint: wait' >&2; exit 3")
         .expect("written");
     let (status, answer) = fixture.control(&pay);
-    assert_eq!((status, answer), (409, json!({ "error": "not enough", "hint": "wait", "code": 3 })));
+    assert_eq!(
+        (status, answer),
+        (409, json!({ "error": "not enough", "hint": "wait", "kind": "not_enough_funds", "code": 3 }))
+    );
 }
 
 #[test]

@@ -1,17 +1,23 @@
-//! What can go wrong: a line for each error, a hint where the user can do something, and the exit code.
+//! What can go wrong: a line for each error, a hint where the user can do something, and the kind for scripts.
+
+mod kind;
 
 use std::fmt::Display;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use serde_json::Value;
 use tally_local::launch::StartError;
 use tally_local::testnet::{NETWORK_FILE, SETTINGS_FILE};
+use tally_process::failure::Failure;
 use tally_process::shell;
 use tally_process::threads;
 use tally_rpc::client::ClientError;
 use tally_testnet_core::refusal::Refusal;
 use tally_tls::certificate::CertificateError;
+
+pub use kind::Kind;
 
 /// Every failure of `testnet`. `dir` is the network's directory.
 #[derive(Debug, thiserror::Error)]
@@ -80,8 +86,8 @@ pub enum Error {
     #[error("the network in {} is open: everybody who reaches its address may look", dir.display())]
     NotClosed { dir: PathBuf },
     /// The error of the control room, a lab or another program, as that wrote it.
-    #[error("{message}")]
-    Refused { message: String, hint: Option<String>, code: u8 },
+    #[error("{}", .0.message)]
+    Refused(Failure<Kind>),
     #[error("no node mines in {}: an attack is a race against other miners", dir.display())]
     NobodyMines { dir: PathBuf },
     #[error("another `testnet attack`{} attacks {}", pid.map(|pid| format!(" (pid {pid})")).unwrap_or_default(), dir.display())]
@@ -114,12 +120,16 @@ impl Error {
         move |error| Error::System { what, reason: error.to_string() }
     }
 
+    pub fn new(kind: Kind, message: impl Display) -> Error {
+        Error::Refused(Failure::new(kind, message.to_string(), None))
+    }
+
     pub fn other(message: impl Display) -> Error {
-        Error::Refused { message: message.to_string(), hint: None, code: 1 }
+        Error::new(Kind::Other, message)
     }
 
     pub fn with_hint(self, hint: &str) -> Error {
-        Error::Refused { message: self.to_string(), hint: Some(hint.to_owned()), code: self.exit_code() }
+        Error::Refused(Failure { hint: Some(hint.to_owned()), ..self.failure() })
     }
 
     pub fn bad(reason: impl Into<String>) -> Error {
@@ -127,7 +137,7 @@ impl Error {
     }
 
     pub fn node_down(name: &str) -> Error {
-        Refusal::about("refusal.down", name).with_hint("hint.start").with_code(5).into()
+        Refusal::about("refusal.down", name).with_hint("hint.start").with_code(Kind::NodeUnreachable.exit_code()).into()
     }
 
     /// For `map_err`: an error about a file.
@@ -136,41 +146,76 @@ impl Error {
         move |source| Error::File { action, path, source }
     }
 
+    /// For `map_err`: an error about a file that the user has named.
+    pub fn named_file(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
+        move |source| match source.kind() {
+            io::ErrorKind::NotFound => Error::new(Kind::FileMissing, Error::file(action, path)(source)),
+            _ => Error::file(action, path)(source),
+        }
+    }
+
     pub fn node(name: &str, source: ClientError) -> Error {
         Error::Node { name: name.to_owned(), source }
     }
 
-    /// The error of another program, from its standard error and its exit code. Programs write the message and the
-    /// hint only as text.
+    /// The error of another program, from its standard error and its exit code. Without `--json`, or after a crash,
+    /// there are only its lines for people.
     pub fn said(stderr: &[u8], code: Option<i32>) -> Error {
         let text = String::from_utf8_lossy(stderr);
-        let find = |start: &str| text.lines().find_map(|line| line.strip_prefix(start)).map(str::to_owned);
-        let message = find("error: ").or_else(|| text.lines().next().map(str::to_owned));
-        let silence = if code.is_some() { "it failed without a message" } else { "interrupted by a signal" };
-        Error::Refused {
-            message: message.unwrap_or_else(|| silence.to_owned()),
-            hint: find("hint: "),
-            code: code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1),
+        let exit_code = code.map(i64::from);
+        if let Some(Failure { kind, message, hint, facts }) = Failure::<String>::read(&text) {
+            return Error::Refused(Failure { kind: Kind::named(Some(&kind), exit_code), message, hint, facts });
         }
+
+        let find = |start: &str| text.lines().find_map(|line| line.strip_prefix(start));
+        let silence = if code.is_some() { "it failed without a message" } else { "interrupted by a signal" };
+        let message = find("error: ").or_else(|| text.lines().next()).unwrap_or(silence);
+        Error::Refused(Failure::new(Kind::named(None, exit_code), message, find("hint: ").map(str::to_owned)))
     }
 
-    /// The same error with exit code 1. The wallet's own codes are for commands that pay.
+    /// The same error with exit code 1. The wallet's own kinds are for commands that pay.
     pub(crate) fn without_code(self) -> Error {
         match self {
-            Error::Refused { message, hint, .. } => Error::Refused { message, hint, code: 1 },
+            Error::Refused(failure) => Error::Refused(Failure { kind: Kind::Other, ..failure }),
             other => other,
         }
     }
 
-    pub fn exit_code(&self) -> u8 {
+    /// The error as a command or the control room reports it.
+    pub fn failure(&self) -> Failure<Kind> {
+        let facts = match self {
+            Error::Refused(failure) => return failure.clone(),
+            Error::Node { source: ClientError::Rpc(error), .. } => error.facts(),
+            _ => Value::Null,
+        };
+        Failure::new(self.kind(), self.to_string(), self.hint()).with_facts(facts)
+    }
+
+    pub fn kind(&self) -> Kind {
         match self {
-            Error::Refusal(refusal) => refusal.code,
-            Error::Certificate(_) => 2,
-            Error::Node { source: ClientError::Rpc(_), .. } => 4,
-            Error::NotRunning { .. } | Error::NotInSync { .. } | Error::Node { .. } => 5,
-            Error::Refused { code, .. } => *code,
-            _ => 1,
+            Error::Refused(failure) => failure.kind,
+            Error::Refusal(refusal) => Kind::named(None, Some(refusal.code.into())),
+            Error::InUse { .. } | Error::PortInUse { .. } | Error::UnderAttack { .. } => Kind::InUse,
+            Error::Damaged { .. } | Error::NotSaved { .. } | Error::OtherFormat { .. } => Kind::FileDamaged,
+            Error::File { .. } => Kind::Io,
+            Error::System { .. } => Kind::System,
+            Error::Interrupted => Kind::Interrupted,
+            Error::Certificate(CertificateError::Unreadable { source, .. })
+                if source.kind() == io::ErrorKind::NotFound =>
+            {
+                Kind::FileMissing
+            }
+            Error::Certificate(_) => Kind::Usage,
+            Error::Node { source: ClientError::Rpc(_), .. } => Kind::NodeRefused,
+            Error::Node { .. } => Kind::NodeUnreachable,
+            Error::NotRunning { .. } => Kind::NotRunning,
+            Error::NotInSync { .. } => Kind::NotInSync,
+            _ => Kind::Other,
         }
+    }
+
+    pub fn exit_code(&self) -> u8 {
+        self.kind().exit_code()
     }
 
     pub fn hint(&self) -> Option<String> {
@@ -214,7 +259,7 @@ impl Error {
                 "stop it, and start it without --no-web; `testnet save` needs no running network".to_owned()
             }
             Error::NotClosed { .. } => "start it with `testnet up --closed`".to_owned(),
-            Error::Refused { hint, .. } => return hint.clone(),
+            Error::Refused(failure) => return failure.hint.clone(),
             Error::DoesNotStop { pid, .. } => format!("kill -9 {pid}, then `testnet down` again"),
             Error::Refusal(refusal) => refusal.hint()?.to_string(),
             _ => return None,

@@ -21,12 +21,13 @@ use tally_local::testnet::usual_testnet;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::parsing::text;
 use tally_process::disks;
+use tally_process::failure::Failure;
 use tally_process::files::{self, FileLock, LockError, Readers, WatchedFile, is_held, is_lock_file, open_lock_file};
 use tally_process::system::{DirBuilderExt, is_own};
 use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
-pub use error::Error;
+pub use error::{Error, Kind};
 
 /// The people whose wallets have coins from the start.
 pub const PEOPLE: [&str; 2] = ["alice", "bob"];
@@ -146,10 +147,8 @@ impl Layout {
         if runs_own_program && self.is_trusted {
             return Ok(());
         }
-        testnet::check_node_settings(&self.node_dir(node)).map_err(|mistake| Error::Refused {
-            message: format!("{node} cannot start: {mistake}"),
-            hint: mistake.hint,
-            code: 1,
+        testnet::check_node_settings(&self.node_dir(node)).map_err(|mistake| {
+            Error::Refused(Failure::new(Kind::Other, format!("{node} cannot start: {mistake}"), mistake.hint))
         })
     }
 

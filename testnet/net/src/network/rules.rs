@@ -81,7 +81,7 @@ pub fn named(name: &str) -> Result<Params, Error> {
         return Ok(params);
     }
     let text = read_text(Path::new(name), MAX_FILE_BYTES as u64);
-    let text = text.map_err(Error::file("read the network file", name))?;
+    let text = text.map_err(Error::named_file("read the network file", Path::new(name)))?;
     Params::from_toml(&text).map_err(|error| Error::bad(format!("{name}: {error}")))
 }
 

@@ -382,7 +382,7 @@ fn open(path: &Path) -> Result<Box<dyn Read>, Error> {
             format!("it is a directory. If it holds an unpacked one, `{again}` packs it again"),
         ));
     }
-    let cannot_read = || Error::file("read", path);
+    let cannot_read = || Error::named_file("read", path);
     let mut file = BufReader::new(File::open(path).map_err(cannot_read())?);
     let start = file.fill_buf().map_err(cannot_read())?;
     if start.starts_with(GZIP) {

@@ -21,7 +21,7 @@ use tally_testnet_core::topology::{home, node_name};
 use super::people::{Added, home_node};
 use super::seed::Seed;
 use super::{NodeState, Program, State};
-use crate::files::{self, Error, Layout, MINER};
+use crate::files::{self, Error, Kind, Layout, MINER};
 
 /// Nothing can listen at port 0.
 const NOBODY: &str = "http://127.0.0.1:0";
@@ -155,7 +155,7 @@ impl<'a> Wallet<'a> {
     /// What the owner has put into the wallet, and no recovery phrase brings back.
     pub fn additions(&self) -> Result<Vec<&'static str>, Error> {
         let wallet = self.clone().offline();
-        let has_labels = !wallet.run(&["labels", "export"], "")?.trim_ascii().is_empty();
+        let has_labels = !wallet.run(&["labels", "export", "--json"], "")?.trim_ascii().is_empty();
         let has_policies = !wallet.outline()?.policies.is_empty();
         let has_names = beside(&self.layout.wallet(self.person), NAMES).exists();
 
@@ -173,7 +173,7 @@ impl<'a> Wallet<'a> {
     }
 
     pub fn outline(&self) -> Result<Outline, Error> {
-        self.ask(&["outline"])
+        self.ask(&["outline", "--json"])
     }
 
     /// The miners get a coin with every block. A command that reads all of them gets slower every day.
@@ -225,7 +225,7 @@ impl<'a> Wallet<'a> {
     }
 
     /// Runs a command with `--json`, and reads its answer. If the program refuses, the error has its message and its
-    /// exit code.
+    /// kind.
     pub fn ask<T: DeserializeOwned>(&self, arguments: &[&str]) -> Result<T, Error> {
         self.ask_about(arguments, "")
     }
@@ -262,25 +262,25 @@ impl<'a> Wallet<'a> {
         // The caller explains this refusal of `bump` in the user's language.
         let names_descendant =
             || serde_json::from_slice(&output.stdout).is_ok_and(|answer: Value| answer["raise_instead"].is_string());
-        match output.status.success() || is_under_way() || names_descendant() {
-            true => Ok(output.stdout),
-            false => Err(self.explain_passphrase(Error::said(&output.stderr, output.status.code()))),
+        if output.status.success() || is_under_way() || names_descendant() {
+            return Ok(output.stdout);
         }
+
+        let error = Error::said(&output.stderr, output.status.code());
+        Err(match error.kind() {
+            Kind::PassphraseNeeded => self.explain_passphrase(),
+            // The testnet has named that file, not the user.
+            Kind::FileMissing => error.without_code(),
+            _ => error,
+        })
     }
 
     /// The wallet's own advice cannot be followed, because it gets neither the user's options nor their settings.
-    fn explain_passphrase(&self, error: Error) -> Error {
-        // The wallet has the same exit code for all wrong usage.
-        if !error.to_string().contains("TALLY_PASSPHRASE") {
-            return error;
-        }
-
+    fn explain_passphrase(&self) -> Error {
         let wallet = format!("wallet --wallet {}", shell::word(self.layout.wallet(self.person)));
-        Error::Refused {
-            message: format!("the wallet of {} has a passphrase, so the testnet cannot use it", self.person),
-            hint: Some(format!("use it yourself with `{wallet}`, or run `{wallet} passphrase --remove`")),
-            code: error.exit_code(),
-        }
+        let message = format!("the wallet of {} has a passphrase, so the testnet cannot use it", self.person);
+        let hint = format!("use it yourself with `{wallet}`, or run `{wallet} passphrase --remove`");
+        Error::new(Kind::PassphraseNeeded, message).with_hint(&hint)
     }
 
     /// Makes the wallet again for a new chain: from its words, with its addresses, policies and labels, but without the
@@ -290,7 +290,7 @@ impl<'a> Wallet<'a> {
         let old = self.clone().offline();
         let words = match old.ask::<Value>(&["words", "--yes", "--json"]) {
             Ok(answer) => answer["words"].as_str().map(str::to_owned),
-            Err(Error::Refused { .. }) => None,
+            Err(Error::Refused(_)) => None,
             Err(error) => return Err(error),
         };
         if let Some(words) = words {
@@ -337,7 +337,7 @@ impl<'a> Wallet<'a> {
             let text = policy["text"].as_str().unwrap_or_default();
             self.ask::<Value>(&["policy", "add", "--yes", "--json", "--", name, text])?;
         }
-        let labels = old.run(&["labels", "export"], "")?;
+        let labels = old.run(&["labels", "export", "--json"], "")?;
         let is_of_address =
             |line: &&str| serde_json::from_str::<Value>(line).is_ok_and(|label| label["type"] == "addr");
         let labels: String =

@@ -39,7 +39,7 @@ pub struct OwnProgram {
 impl OwnProgram {
     /// Leaves a `tally` or a `node` for the next restart of a node.
     pub fn offer(layout: &Layout, node: &str, file: &Path) -> Result<(), Error> {
-        let file = files::real_path(file).map_err(Error::file("find the program", file))?;
+        let file = files::real_path(file).map_err(Error::named_file("find the program", file))?;
         let name = if is_tally(&file)? { TALLY } else { "node" };
 
         let dir = layout.offered_program(node);

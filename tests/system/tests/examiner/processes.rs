@@ -83,6 +83,6 @@ fn what_a_python_node_prints_is_reported() {
 #[test]
 fn a_program_that_does_not_start_is_no_mistake() {
     let (code, _, stderr) = outcome(&mut testnet(["examine", "--", "/no/such/node"]));
-    assert_eq!(code, 1);
+    assert_eq!(code, 2);
     assert!(stderr.starts_with("error: cannot start /no/such/node: No such file"), "{stderr}");
 }

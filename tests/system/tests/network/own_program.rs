@@ -104,9 +104,10 @@ fn the_usual_program_replaces_a_broken_one() {
     lesson.write_script("broken", "echo not today >&2; exit 7");
     lesson.write_script("forking", &format!("'{}' \"$@\"\nexit 8", programs().join("node").display()));
 
-    for (name, cause) in [("broken", "not today"), ("forking", "exit code 8"), ("absent", "cannot find the program")] {
+    let cases = [("broken", 1, "not today"), ("forking", 1, "exit code 8"), ("absent", 2, "cannot find the program")];
+    for (name, expected, cause) in cases {
         let (code, _, stderr) = lesson.attempt(&format!("restart 1 --program {name}"));
-        assert!(code == 1 && stderr.contains(cause), "{stderr}");
+        assert!(code == expected && stderr.contains(cause), "{stderr}");
         lesson.prints("mine", "node-1 mined");
         assert!(lesson.net.status()["state"]["own_programs"].is_null());
     }

@@ -10,6 +10,7 @@ use serde_json::Value;
 use tally_net::files::Error;
 use tally_net::network::programs;
 use tally_net::terminal::{pass_or_fail, print_json, print_line};
+use tally_process::failure;
 use tally_process::lines::say;
 use tally_process::tally::typed;
 
@@ -145,7 +146,7 @@ impl Entry {
         let output = program.command().args(&words).arg("--json").stdin(Stdio::null()).output();
         let output = output.map_err(program.start_error())?;
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        let errors = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+        let errors = failure::for_people(&String::from_utf8_lossy(&output.stderr)).trim().to_owned();
         Ok(Ran {
             lab: self.name,
             pass: output.status.success(),

@@ -147,7 +147,7 @@ fn time_memory() -> f64 {
 /// Appends 4 KiB to a file, and waits until the disk says that a power cut would not lose them.
 fn time_synced_write(args: &TimingsArgs) -> Result<f64, Error> {
     let path = args.disk.join(format!(".tally-timings-{}", std::process::id()));
-    let mut file = File::create_new(&path).map_err(Error::file("write in", &args.disk))?;
+    let mut file = File::create_new(&path).map_err(Error::named_file("write in", &args.disk))?;
     let seconds = median_seconds(|| file.write_all(&[7; 4_096]).and_then(|()| file.sync_data()));
     drop(file);
     let removed = fs::remove_file(&path).map_err(Error::file("remove", &path));

@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{RpcEndpoint, Wallet, configure};
-use crate::files::{Error, Layout};
+use crate::files::{Error, Kind, Layout};
 use crate::network::Program;
 use crate::network::rules::fresh;
 
@@ -59,17 +59,20 @@ fn refusals_and_broken_answers_are_reported() {
 #[test]
 fn a_missing_passphrase_gets_the_testnets_advice() {
     let fixture = fixture();
-    let refusal = |message: &str| {
-        let program = fixture.program(&format!("echo 'error: {message}' >&2; exit 2"));
+    let refusal = |kind: &str| {
+        let line = serde_json::json!({ "error": { "kind": kind, "message": "no", "hint": null } });
+        let program = fixture.program(&format!("echo 'error: no' >&2; echo '{line}' >&2; exit 2"));
         Wallet::of(&program, &fixture.layout, "bob").balance().expect_err("refused")
     };
 
-    let locked = refusal("give --passphrase-file FILE, or set TALLY_PASSPHRASE");
+    let locked = refusal("passphrase_needed");
     assert_eq!(locked.to_string(), "the wallet of bob has a passphrase, so the testnet cannot use it");
     assert!(locked.hint().is_some_and(|hint| hint.ends_with("passphrase --remove`")));
     assert_eq!(locked.exit_code(), 2);
 
-    assert_eq!(refusal("this is not an address").to_string(), "this is not an address");
+    assert_eq!(refusal("dust").to_string(), "no");
+    assert_eq!(refusal("dust").kind(), Kind::Dust);
+    assert_eq!(refusal("unknown_coin").kind(), Kind::Usage);
 }
 
 #[test]
