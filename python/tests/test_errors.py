@@ -1,11 +1,11 @@
-"""The causes of refusals. If one of these fails after a message was reworded, `errors.py` must follow."""
+"""The causes of refusals."""
 
 from collections.abc import Callable
 
 import pytest
 
 from tallystick import Network, Refused
-from tallystick.errors import lacks_coin, lacks_funds, relay_rule_in, rule_in, unknown_key
+from tallystick.errors import rule_in
 
 
 def refusal_of(request: Callable[[], object]) -> Refused:
@@ -24,8 +24,14 @@ def test_refusals_of_a_wallet_are_recognised(network: Network) -> None:
     spent = refusal_of(lambda: alice.pay(bob, 2, coins=[coin]))
     stranger = refusal_of(lambda: alice.run("policy", "show", "--", "(karol)"))
 
-    causes = [(lacks_funds(refusal), lacks_coin(refusal), unknown_key(refusal)) for refusal in (too_much, spent, stranger)]
-    assert causes == [(True, False, None), (False, True, None), (False, False, "karol")]
+    assert [refusal.kind for refusal in (too_much, spent, stranger)] == ["not_enough_funds", "unknown_coin", "invalid_policy"]
+    assert stranger.facts == {"unknown_key": "karol"}
+    assert "{" not in str(spent)
+
+
+def test_the_control_room_passes_kinds_on(network: Network) -> None:
+    refusal = refusal_of(lambda: network.control("pay", **{"from": "alice", "to": "bob", "amount": "0.00000001"}))
+    assert (refusal.kind, refusal.code) == ("dust", 2)
 
 
 def test_words_of_a_node_agree_with_its_causes(network: Network) -> None:
@@ -34,9 +40,12 @@ def test_words_of_a_node_agree_with_its_causes(network: Network) -> None:
     node.send_transaction(first)
 
     too_cheap = refusal_of(lambda: node.send_transaction(second))
-    assert too_cheap.relay_rule == relay_rule_in(too_cheap.message) == "replace-by-fee"
+    assert too_cheap.relay_rule == "replace-by-fee"
 
     network.mine(at="node-1")
     too_late = refusal_of(lambda: node.send_transaction(second))
     assert too_late.rule == rule_in(too_late.message) == "IN-01"
     assert too_late.relay_rule is None
+
+    passed_on = refusal_of(lambda: network.bob.run("broadcast", second.raw.hex()))
+    assert (passed_on.kind, passed_on.rule, passed_on.facts["node_code"]) == ("node_refused", "IN-01", too_late.code)

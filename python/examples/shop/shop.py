@@ -59,7 +59,10 @@ class Shop:
         """Runs a command of the wallet. Nobody reads its warnings here, so they wait for the owner."""
         done = subprocess.run([*self.wallet, "--background", "--json", *words], capture_output=True, text=True)
         if done.returncode != 0:
-            raise OSError(done.stderr.strip())
+            # The last line is for programs. A wallet that was killed has not written it.
+            last = done.stderr.strip().rpartition("\n")[2]
+            error = json.loads(last)["error"] if last.startswith('{"error"') else {"kind": "killed", "message": last}
+            raise OSError(f"{error['kind']}: {error['message']}")
         return json.loads(done.stdout)
 
     def order(self, article: str) -> Order:

@@ -9,7 +9,7 @@ import sys
 import warnings
 from typing import Any
 
-from .errors import Refused, TallyError, TallyWarning
+from .errors import TallyError, TallyWarning, refusal_from
 from .programs import SHIELDED, environment, watched
 
 # For commands that the user has not called, such as those for a picture. Their warnings wait for the next command.
@@ -21,7 +21,7 @@ def run(words: list[str], text: str = "", accepted: tuple[int, ...] = (0,)) -> A
     done = execute(words, text)
     if done.returncode not in accepted or not done.stdout:
         message, hint = read_error(done.stderr)
-        raise Refused(message or f"`{' '.join(words)}` failed without a message", hint, done.returncode)
+        raise refusal_from(message or f"`{' '.join(words)}` failed without a message", hint, done.returncode, json_error(done.stderr))
     return json.loads(done.stdout)
 
 
@@ -51,8 +51,18 @@ def callers_level() -> int:
     return level
 
 
+def json_error(text: str) -> dict[str, Any]:
+    """The error in the last line of a program's standard error. Empty without `--json`, or if the program was killed."""
+    try:
+        return dict(json.loads(text.rstrip("\n").rpartition("\n")[2])["error"])
+    except (ValueError, KeyError, TypeError):
+        return {}
+
+
 def read_error(text: str) -> tuple[str, str | None]:
     """The message and the hint in what a program wrote to its standard error."""
+    if found := json_error(text):
+        return found["message"], found["hint"]
     # Notes may come before the error. Behind an empty line is general advice about the command line.
     error = ("\n" + text).rpartition("\nerror: ")[2].strip().partition("\n\n")[0]
     message, _, hint = error.partition("\nhint: ")

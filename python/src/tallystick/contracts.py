@@ -126,7 +126,7 @@ class Draft:
         except MaybeSent:
             raise
         except Refused as refusal:
-            raise Refused(self._policy.name_keys(refusal.message), refusal.hint, refusal.code, refusal.rule) from None
+            raise refusal.reworded(self._policy.name_keys(refusal.message), refusal.hint) from None
 
     def __repr__(self) -> str:
         return f"<draft: {self._policy.name} pays {self._to.name} {self.amount} TALLY, signed by {', '.join(self.signed_by) or 'nobody'}>"

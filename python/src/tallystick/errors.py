@@ -91,10 +91,29 @@ class Refused(TallyError):
         super().__init__(message, hint)
         self.code = code
         """A node's error code for JSON-RPC (negative), or the exit code that the command would have."""
-        self.rule = rule or rule_in(message)
+        self.kind: str | None = None
+        """Why the wallet or the testnet has refused, such as `not_enough_funds`. `None` for the answer of a node."""
+        self.facts: dict[str, Any] = {}
+        """The other fields of their error, such as `order` and `txid`."""
+        self.rule = rule
         """The ID of the broken rule of consensus, such as `HDR-01`."""
-        self.relay_rule = relay_rule or relay_rule_in(message)
-        """The broken rule of a node's relay policy, such as `min-fee`. If a wallet passes the refusal on, only `replace-by-fee` is known."""
+        self.relay_rule = relay_rule
+        """The broken rule of a node's relay policy, such as `min-fee`."""
+
+    def reworded(self, message: str, hint: str | None) -> Refused:
+        """The same cause in other words."""
+        other = Refused(message, hint, self.code, self.rule, self.relay_rule)
+        other.kind = self.kind
+        other.facts = self.facts
+        return other
+
+
+def refusal_from(message: str, hint: str | None, code: int, error: dict[str, Any]) -> Refused:
+    """`error` is the JSON in which the wallet or the testnet names the kind and the facts."""
+    refusal = Refused(message, hint, code, error.get("rule"), error.get("relay_rule"))
+    refusal.kind = error.get("kind")
+    refusal.facts = {name: value for name, value in error.items() if name not in ("kind", "message", "hint")}
+    return refusal
 
 
 class MaybeSent(Refused):
@@ -104,6 +123,7 @@ class MaybeSent(Refused):
         what = f"payment {txid}" if txid else "a payment"
         hint = "do not pay again: the wallet sends the same payment whenever you use it, and its `history` shows what became of it"
         super().__init__(f"{what} may have been sent: {reason}", hint, UNREACHABLE)
+        self.kind = "maybe_sent"
         self.txid = txid
         """`None` if the wallet ended before it could name it."""
 
@@ -119,30 +139,7 @@ class TallyWarning(UserWarning):
     """What a wallet, or another program of Tallystick, warns of."""
 
 
-# Commands give their reasons only in words. The functions below read them, and tests/test_errors.py tries each on the real programs.
-
-
 def rule_in(message: str) -> str | None:
-    """For answers that are only text, from a command or from `submitblock`: `high-hash: HDR-01: …`."""
+    """For answers of a node that are only text, such as that of `submitblock`: `high-hash: HDR-01: …`."""
     found = re.search(r"\b([A-Z]{2,}-\d+): ", message)
-    return found.group(1) if found else None
-
-
-def relay_rule_in(message: str) -> str | None:
-    return "replace-by-fee" if "to replace" in message else None
-
-
-def lacks_funds(refusal: Refused) -> bool:
-    """Whether a wallet cannot pay that much."""
-    return "funds" in refusal.message
-
-
-def lacks_coin(refusal: Refused) -> bool:
-    """Whether a wallet was told to spend a coin that it does not have, or has spent."""
-    return "has no coin" in refusal.message
-
-
-def unknown_key(refusal: Refused) -> str | None:
-    """The name in a policy for which a wallet has no key."""
-    found = re.search(r"there is no key called '(.+?)'", refusal.message)
     return found.group(1) if found else None

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, SupportsFloat, SupportsIndex, T
 from . import clock, command, programs
 from .amounts import AnyAmount, exactly
 from .contracts import Channel, Policy
-from .errors import Late, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, TallyWarning, WrongArgument, expect
+from .errors import Late, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, TallyWarning, WrongArgument, expect, refusal_from
 from .http import ask
 from .interrupts import Shield
 from .lifetime import forget_outputs, started
@@ -155,7 +155,7 @@ class Network:
             up.wait()
         if (self.directory / "state.json").exists():
             # `up` was killed, and its nodes still run.
-            down = [*self.programs.testnet, "down", "--json", "--dir", str(self.directory)]
+            down = [*self.programs.testnet, "down", "--dir", str(self.directory)]
             subprocess.run(down, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env=programs.environment(), check=False)
         # `up` deletes what it made, unless it was killed or did not start.
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -405,7 +405,7 @@ class Network:
         if not isinstance(answer, dict):
             raise Refused(f"the control room answers with status {status}: {answer}")
         if status != 200:
-            raise Refused(answer["error"], answer.get("hint"), answer.get("code", 1))
+            raise refusal_from(answer["error"], answer.get("hint"), answer.get("code", 1), {"kind": answer.get("kind"), **answer.get("facts", {})})
         return answer
 
     def check_open(self) -> None:

@@ -13,7 +13,7 @@ from struct import pack, unpack, unpack_from
 from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from .block import Block
-from .errors import NodeDown, Refused, TallyError, expect
+from .errors import NodeDown, Refused, TallyError, expect, rule_in
 from .keys import tagged_hash, verify
 from .peer import Peer
 from .programs import Programs
@@ -181,7 +181,7 @@ class Node:
             # A node checks no signature if the coin is gone. A student who changes a payment of the chain would learn nothing.
             is_gone = refusal.rule == "IN-01" or refusal.code == ALREADY_IN_CHAIN
             if is_gone and self._is_forged(Transaction(hex_of(transaction), program=self._programs)):
-                raise Refused(f"{refusal.message}. Its signature is not valid either", refusal.hint, refusal.code, refusal.rule) from None
+                raise refusal.reworded(f"{refusal.message}. Its signature is not valid either", refusal.hint) from None
             raise
         if network := self._network():
             network.spread(txid)
@@ -202,7 +202,7 @@ class Node:
         """Sends a block, also as bytes or in hex. Raises `Refused` with the rule that it breaks."""
         reason = self.rpc.submitblock(hex_of(block))
         if reason is not None and reason not in NOT_FOLLOWED:
-            raise Refused(f"{self.name}: {reason}", rule=self._rule_against(hex_of(block)))
+            raise Refused(f"{self.name}: {reason}", rule=self._rule_against(hex_of(block)) or rule_in(reason))
         if network := self._network():
             network.settle()
 

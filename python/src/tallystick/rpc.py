@@ -14,7 +14,7 @@ from base64 import b64encode
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, overload
 
-from .errors import NodeDown, Refused
+from .errors import NodeDown, Refused, rule_in
 from .http import ask
 
 if TYPE_CHECKING:
@@ -838,7 +838,8 @@ class Rpc:
         if "error" in answer:
             refusal = answer["error"]
             cause = refusal.get("data") or {}
-            raise Refused(f"{name}: {refusal['message']}", code=refusal["code"], rule=cause.get("rule"), relay_rule=cause.get("relay_rule"))
+            rule = cause.get("rule") or rule_in(refusal["message"])
+            raise Refused(f"{name}: {refusal['message']}", code=refusal["code"], rule=rule, relay_rule=cause.get("relay_rule"))
         return answer["result"]
 
     def getbestblockhash(self) -> str:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Protocol, SupportsFloat, TypeVar
 
 from . import command
 from .amounts import Amount, AnyAmount, exactly, rate, tally
-from .errors import UNREACHABLE, Late, MaybeSent, NodeDown, NotRunning, Refused, WrongArgument, expect, lacks_funds
+from .errors import UNREACHABLE, Late, MaybeSent, NodeDown, NotRunning, Refused, WrongArgument, expect
 from .html import with_title
 from .interrupts import Shield
 from .node import Node
@@ -204,8 +204,8 @@ class Wallet(Restorable):
             if refusal.hint is None or str(self._network.directory) not in refusal.hint:
                 raise
             # The hint is a command for a terminal.
-            hint = "the wallet's `balance` is what it can spend now" if lacks_funds(refusal) else None
-            raise Refused(refusal.message, hint, refusal.code, refusal.rule) from None
+            hint = "the wallet's `balance` is what it can spend now" if refusal.kind == "not_enough_funds" else None
+            raise refusal.reworded(refusal.message, hint) from None
 
     @property
     def command(self) -> list[str]:

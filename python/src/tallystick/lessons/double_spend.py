@@ -5,7 +5,7 @@ from __future__ import annotations
 from math import comb, sqrt
 from typing import Any
 
-from ..errors import Refused, lacks_coin
+from ..errors import Refused
 from ..network import Network
 from ..transaction import Transaction
 from . import Purse, Verdict, WasRefused, attempt, check, check_result, no_function
@@ -45,7 +45,7 @@ def free_coffee(net: Network, answer: Any) -> Verdict:
     if result is ...:
         return Verdict("open", "Write the function. Alice has paid and got her coffee, and the clock is ticking.")
     if isinstance(result, Verdict):
-        if isinstance(result, WasRefused) and lacks_coin(result.refusal):
+        if isinstance(result, WasRefused) and result.refusal.kind == "unknown_coin":
             return Verdict("wrong", "Alice's wallet has spent this coin already. Each coffee is a new `payment`. Which method of her wallet takes it back?")
         return result
     net.mine()

@@ -7,7 +7,7 @@ from itertools import combinations, product
 from typing import Any
 
 from ..contracts import Policy
-from ..errors import Refused, unknown_key
+from ..errors import Refused
 from ..keys import lock, tagged_hash
 from ..network import Network
 from ..wallet import Wallet
@@ -77,7 +77,7 @@ def ways(net: Network, words: str, keys: dict[str, str]) -> set[Way]:
         shown = net.alice.run("policy", "show", *options, "--", f"({words.lower()})")["ways"]
     except Refused as refusal:
         # The wallet's advice is about its command line.
-        if unknown := unknown_key(refusal):
+        if unknown := refusal.facts.get("unknown_key"):
             raise Refused(f"there is no key called '{unknown}', only {', '.join(f'`{name}`' for name in keys)}") from None
         raise
     names = {key: name.capitalize() for name, key in keys.items()}
