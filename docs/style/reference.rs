@@ -1,8 +1,8 @@
-//! The generated pages of the book: the command lines from the programs' `--help`, and the table of RPC methods.
-//! [`WRITE`] is the command that writes them again.
+//! The generated pages of the book: the command lines from the programs' `--help`, the kinds of errors, and the table of
+//! RPC methods. [`WRITE`] is the command that writes them again.
 
 use std::collections::BTreeMap;
-use std::{env, fs};
+use std::{env, fs, mem};
 
 use tally_docs::programs::{COMMANDS, help_texts};
 use tally_docs::workspace;
@@ -13,9 +13,14 @@ const WRITE: &str = "WRITE_REFERENCE=1 cargo test -p tally-docs --test style ref
 /// An option that this many commands have is explained once.
 const SHARED_BY: usize = 3;
 
+/// The programs that have kinds of errors, each with the file that declares them.
+const KINDS: [(&str, &str); 2] =
+    [("testnet", "testnet/net/src/files/error/kind.rs"), ("wallet", "wallet/cli/src/kinds.rs")];
+
 #[test]
 fn generated_pages_are_current() {
-    let command_lines = COMMANDS.map(|program| (format!("docs/src/cli-{program}.md"), command_line_page(program)));
+    let page = |program| command_line_page(program) + &kinds_section(program).unwrap_or_default();
+    let command_lines = COMMANDS.map(|program| (format!("docs/src/cli-{program}.md"), page(program)));
     let mut stale = Vec::new();
     for (path, text) in command_lines.into_iter().chain([("docs/src/rpc-methods.md".to_owned(), rpc_page())]) {
         let file = workspace::root().join(&path);
@@ -26,6 +31,39 @@ fn generated_pages_are_current() {
         }
     }
     assert!(stale.is_empty(), "{} must be generated again:\n{WRITE}", stale.join(", "));
+}
+
+/// In `error_kinds!`, each kind is a comment and a line `Name => exit code,`.
+fn kinds_section(program: &str) -> Option<String> {
+    let (_, path) = KINDS.iter().find(|(name, _)| *name == program)?;
+    let source = fs::read_to_string(workspace::root().join(path)).expect("the file of the kinds exists");
+    let (_, declaration) = source.split_once("pub enum Kind {").expect("it declares the kinds");
+
+    let mut section = format!(
+        "\n## Kinds of errors\n\nThis table is generated from `{path}`. With `--json`, the \
+         [last line of standard error](wallet-programs.md#errors) names the kind.\n\n\
+         | kind | exit code | meaning |\n|---|---|---|\n"
+    );
+    let mut meaning = String::new();
+    for line in declaration.lines().map(str::trim).take_while(|line| *line != "}") {
+        if let Some(comment) = line.strip_prefix("///") {
+            meaning += comment;
+        } else if let Some((name, code)) = line.trim_end_matches(',').split_once(" => ") {
+            section += &format!("| `{}` | {code} |{} |\n", snake_case(name), mem::take(&mut meaning));
+        }
+    }
+    Some(section)
+}
+
+fn snake_case(name: &str) -> String {
+    let mut snake = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !snake.is_empty() {
+            snake.push('_');
+        }
+        snake.push(letter.to_ascii_lowercase());
+    }
+    snake
 }
 
 fn rpc_page() -> String {
