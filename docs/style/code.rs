@@ -172,6 +172,22 @@ fn the_wallet_library_does_not_know_its_program() {
     assert_none("the wallet's library does what belongs to its program, or to few modules", &complaints);
 }
 
+/// Whether a line of code has a text that names a command or an option.
+fn names_command(line: &str) -> bool {
+    let has_option = line.split(" --").skip(1).any(|rest| rest.starts_with(char::is_lowercase));
+    !line.trim_start().starts_with("//") && (line.contains("`wallet ") || has_option)
+}
+
+#[test]
+fn the_wallet_library_names_no_command() {
+    let mut complaints = Vec::new();
+    for file in workspace::files("wallet/library/src", &["rs"]).iter().map(SourceFile::without_tests) {
+        let lines = (1..).zip(file.text.lines()).filter(|(_, line)| names_command(line));
+        complaints.extend(lines.map(|(number, _)| format!("{}:{number}", file.path)));
+    }
+    assert_none("commands or options in the wallet's library; return data, and let the program word it", &complaints);
+}
+
 #[test]
 fn the_wallet_program_leaves_payments_to_its_library() {
     let mut complaints = Vec::new();
