@@ -132,7 +132,7 @@ tally_process::error_kinds! {
         /// The channel's coin is gone, or no node accepts its last transaction.
         ChannelAtRisk => 4,
 
-        /// No node answers. The command has sent no payment.
+        /// No node answers. Repeat a payment only with the same `--purpose`.
         NodeUnreachable => 5,
         /// The payment may have been sent, but the answer is missing. Do not pay again.
         MaybeSent => 5,
