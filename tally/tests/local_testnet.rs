@@ -86,7 +86,7 @@ fn all_programs_find_it_from_a_subdirectory() {
 
     below.check("wallet balance bob --json", 0, "\"confirmed\":101250000000");
     below.check("wallet send alice 1 --from bob --yes", 2, "`tally wallet -w bob send alice 1 --yes`");
-    below.check("wallet -w Carol balance", 1, "is running, and its people are alice, bob, miner");
+    below.check("wallet -w Carol balance", 2, "is running, and its people are alice, bob, miner");
     below.check("wallet send carol 1", 2, "`tally testnet person carol`");
     below.check("miner run --network local --address carol", 2, "alice, bob, miner");
     below.check("miner run --address bob", 2, "`tally miner run --network local --address bob`");
@@ -314,7 +314,7 @@ fn alice_stands_in_only_if_nothing_is_named() {
     without_alice("xpub", 1, ".tallystick/wallet");
     fs::remove_dir_all(&folder).expect("removed");
     symlink("unmounted", &folder).expect("linked");
-    without_alice("xpub", 1, ".tallystick");
+    without_alice("xpub", 2, ".tallystick");
 }
 
 #[test]
