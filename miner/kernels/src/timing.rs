@@ -12,7 +12,7 @@ const TURNS: usize = 15;
 
 /// The kernel that wins most turns. The turns are short, so that other programs slow down both kernels alike.
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only `avx512` has two orders"))]
-pub(crate) fn faster_of<'a>([one, other]: [&'a dyn Kernel; 2], versions: usize) -> &'a dyn Kernel {
+pub(crate) fn faster_of([one, other]: [&dyn Kernel; 2], versions: usize) -> &dyn Kernel {
     let wins =
         (0..TURNS).filter(|_| hash_rate(one, versions, TURN_HASHES) > hash_rate(other, versions, TURN_HASHES)).count();
 
