@@ -6,7 +6,7 @@
 //! > An [`Order`] is what the owner wants, and its [`Attempt`]s are transactions. **Each new attempt conflicts with all attempts that can still
 //! > confirm.**
 //!
-//! No chain contains two transactions that conflict, so no chain pays an order twice. [`Book::handle`] enforces the rule, and has the book stored
+//! No chain contains two transactions that conflict, so no chain pays an order twice. [`Book::add_attempt`] enforces the rule, and the caller stores the book
 //! before the transaction leaves. Each status follows from the book and one [`View`] of the chain.
 //!
 //! Read the types below, and then these files:

@@ -1,4 +1,4 @@
-//! Selects the coins of a payment that must not confirm together with earlier ones.
+//! Selects a payment's coins so that it cannot confirm together with earlier ones. A first attempt has none.
 
 use tally_primitives::transaction::OutPoint;
 use tally_wallet_core::ledger::{Ledger, OwnedCoin, sum};

@@ -10,7 +10,8 @@
 //! | 5 | `broadcast` | a [`SentPayment`] | `sending.rs` |
 //!
 //! So no caller can store without consent, or broadcast without storing. That is why a crash cannot pay twice: whatever a
-//! node may have is in the wallet file, and the next `find_order` finds it there.
+//! node may have is in the wallet file. Its order is *in doubt* until the caller has its result, and until then
+//! `find_order` takes an equal instruction for that order, or asks.
 //!
 //! Fee bumps, transfers and the funding of a contract are other ways to make a [`Plan`]. Each module imports only
 //! from those before it in this table.

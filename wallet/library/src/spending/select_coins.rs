@@ -1,4 +1,6 @@
-//! Step 2 of a payment: `select_coins` has its steps. The algorithm is in [`tally_wallet_core::selection`].
+//! Step 2 of a payment: `select_coins` has its steps. The algorithm is in [`tally_wallet_core::selection`]. Two layers
+//! around it may ask it again: `planner` adds coins that conflict with earlier attempts, and `pricing` the fee for
+//! unconfirmed parents.
 
 use std::collections::{BTreeMap, BTreeSet};
 

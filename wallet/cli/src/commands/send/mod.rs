@@ -34,7 +34,7 @@ use crate::{Context, Result, recipients, spreadsheet};
 /// An [order](tally_wallet_core::orders) is the wallet's record of one intended payment, with all transactions that were signed for
 /// it. At most one of them can confirm.
 pub(crate) fn send(context: &Context, args: &Send) -> Result<Printed> {
-    // The wallet stays locked until the broadcast is over, so that no other process selects the same coins. The
+    // The wallet stays locked until the result is printed, so that no other process selects the same coins. The
     // instruction has the recipients, amounts and options of the command line.
     let (mut wallet, instruction) = open_and_sync(context, args)?;
 
@@ -70,7 +70,8 @@ pub(crate) fn send(context: &Context, args: &Send) -> Result<Printed> {
     // wallets is only printed.
     let sent = wallet.broadcast(stored)?;
 
-    // Release the lock and print the result. With `--wait`, follow the order until it has enough confirmations.
+    // With `--wait`, follow the order until it has enough confirmations. The order is in doubt until `main` has printed
+    // this result, and has stored that it did (`Printed::note_printed`).
     let report = Report::sent(context, &wallet, sent);
     Ok(confirming::report(context, wallet, report, args.wait))
 }

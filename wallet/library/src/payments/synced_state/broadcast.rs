@@ -175,7 +175,7 @@ impl LockedState {
         self.book.order_with(&attempt.txid()).expect("the book has accepted the attempt")
     }
 
-    /// Gives a stored attempt to a node, and stores the answer.
+    /// Gives a stored attempt to a node, and records the answer.
     pub(crate) fn broadcast(&mut self, online: &mut OnlineWallet, attempt: StoredAttempt) -> Result<()> {
         let Some(sending) = attempt.sending else { return Ok(()) };
 
