@@ -535,6 +535,11 @@ pub(super) fn has_own_node(params: &Params) -> bool {
 
 /// The credentials that the command line or the environment gives.
 pub(super) fn typed_credentials(global: &Global) -> Vec<Auth> {
+    // Peers need none, whatever the environment names.
+    if !global.light.is_empty() {
+        return Vec::new();
+    }
+
     let cookies = global.cookie.iter().cloned().map(Auth::CookieFile);
     cookies.chain(Auth::given(global.token_file.clone(), global.certificate.clone())).collect()
 }

@@ -217,6 +217,7 @@ impl ProgramError {
             Self::WaitForDraft { order } | Self::PaidAfterAll { order } => with_order(json!({}), *order),
             Self::EndedUnpaid { order, status } => json!({ "order": order, "status": status }),
             Self::OutcomeLost { order } => json!({ "order": order }),
+            Self::Contract(ContractError::CannotClose { refusal, .. }) => refusal.facts(),
             Self::Remade { new, .. } => json!({ "txid": new }),
             Self::NoFreeOutput { source, .. } => waiting_facts(source),
             _ => Value::Null,

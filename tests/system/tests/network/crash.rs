@@ -67,7 +67,10 @@ fn restart_stops_a_node_and_starts_it_again() {
 
     let (code, _, stderr) = restart("node-7");
     assert_eq!(code, 2);
-    assert_eq!(stderr, "error: there is no node \"node-7\"; there are node-1, node-2\n");
+    assert_eq!(
+        tally_process::failure::for_people(&stderr),
+        "error: there is no node \"node-7\"; there are node-1, node-2"
+    );
 }
 
 #[test]

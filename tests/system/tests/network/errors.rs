@@ -8,6 +8,7 @@ use std::process::Command;
 
 use tally_net::files::Layout;
 use tally_net::nodes::processes::our_processes;
+use tally_process::failure::for_people;
 use tally_system::network::{Net, nodes, outcome, programs, testnet};
 use tally_testing::isolated;
 
@@ -17,7 +18,7 @@ fn refused(command: &mut Command, dir: &Path) -> (i32, String) {
     let before = Layout::open(Some(dir)).map(|layout| our_processes(&layout)).unwrap_or_default();
     let (code, stdout, stderr) = outcome(command.arg("--dir").arg(dir));
     assert_eq!(stdout, "");
-    let lines: Vec<&str> = stderr.lines().collect();
+    let lines: Vec<&str> = for_people(&stderr).lines().collect();
     assert!(lines.len() <= 2, "more than an error and a hint: {stderr}");
     assert!(lines[0].starts_with("error: "), "{stderr}");
     assert!(lines.get(1).is_none_or(|line| line.starts_with("hint: ")), "{stderr}");

@@ -18,6 +18,7 @@ use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::{DUST_LIMIT, OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate, Height};
+use tally_rpc::error::RpcError;
 use tally_wallet_core::ledger::{ChangeSet, CoinStatus, confirmations, spends, spends_any};
 use tally_wallet_core::orders::{Answer, Attempt, Fate, Place};
 use tally_wallet_core::plan::size_without_inputs;
@@ -373,8 +374,8 @@ pub enum ContractError {
         "the channel's coin is gone: no block has the payer's first transaction, so your payments are worth nothing now"
     )]
     CoinGone,
-    #[error("no node accepts the last transaction now, and a block below {until} must have it: {reason}")]
-    CannotClose { until: Height, reason: String },
+    #[error("no node accepts the last transaction now, and a block below {until} must have it: {refusal}")]
+    CannotClose { until: Height, refusal: RpcError },
     #[error("you can take the coins back from block {from}; the chain is at block {tip}")]
     TooEarly { from: Height, tip: Height },
 }

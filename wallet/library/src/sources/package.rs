@@ -21,7 +21,8 @@ pub(super) fn check_accepted(
     let error = RpcError::new(VERIFY_REJECTED, format!("{}: {}", answer.package_msg, reasons.join("; ")));
 
     // The child's rule comes first, because the parent's low fee is what the package should make up for.
-    match verdicts.iter().rfind(|verdict| verdict.cause.relay_rule.is_some()) {
+    let with_relay_rule = verdicts.iter().rfind(|verdict| verdict.cause.relay_rule.is_some());
+    match with_relay_rule.or_else(|| verdicts.iter().find(|verdict| verdict.cause.rule.is_some())) {
         Some(verdict) => Err(error.with_data(json!(verdict.cause))),
         None => Err(error),
     }

@@ -38,7 +38,7 @@ impl SyncedState {
     /// The ancestors that are not final, and that the book lacks: first the wallet's own, then the nearest of the others.
     ///
     /// It leaves out those that [the node lacks](unless_missing). Any other failure stops the command before it stores
-    /// its attempt, because the wallet searches only then, and the owner can safely repeat the command.
+    /// its attempt, because the wallet searches only then. That is as safe as a crash at this point.
     pub(in crate::payments) fn fetch_ancestors(
         &self,
         ledger: &Ledger,

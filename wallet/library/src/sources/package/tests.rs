@@ -26,6 +26,7 @@ fn a_refused_package_keeps_its_cause() {
     assert!(error.is_cluster_limit());
 
     assert!(check(too_many, no_coin.clone()).unwrap_err().is_cluster_limit());
+    assert_eq!(check(json!({}), no_coin.clone()).unwrap_err().facts()["rule"], "IN-01");
     assert!(!check(too_cheap, no_coin).unwrap_err().is_cluster_limit());
     assert_eq!(check(json!({}), json!({})), Ok(()));
 }

@@ -337,7 +337,7 @@ impl Channel<'_> {
             }
             Err(NodesError::Refused { source, .. }) => {
                 let until = self.file.state.channel.terms.refund_height;
-                Err(ContractError::CannotClose { until, reason: source.to_string() }.into())
+                Err(ContractError::CannotClose { until, refusal: source }.into())
             }
             Err(error) => Err(error.into()),
         }
