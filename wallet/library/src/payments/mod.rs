@@ -6,8 +6,7 @@
 //! - [`SyncedState`] is what a sync returns: the coins, the orders, and where their transactions are.
 //! - [`LockedState`] is that together with the wallet's lock. Only this type stores an order or broadcasts an attempt.
 //!
-//! An [`OnlineWallet`] is a wallet together with the nodes that it asks. [`plan`] and [`selection`] come from
-//! `tally-wallet-core`.
+//! An [`OnlineWallet`] is a wallet together with the nodes that it asks.
 //!
 //! Each module imports only from those before it in this table.
 //!
