@@ -130,7 +130,7 @@ pub trait Kernel: Send + Sync {
         None
     }
 
-    /// If the kernel chooses between [orders](crate::orders) of its hashes: the same kernel, once with each order.
+    /// If the kernel chooses between orders of its hashes: the same kernel, once with each order.
     fn orders(&self) -> &'static [&'static dyn Kernel] {
         &[]
     }

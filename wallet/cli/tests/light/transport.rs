@@ -295,7 +295,12 @@ fn a_wrong_clock_is_not_the_peers_fault() {
     let text = String::from_utf8(balance.stderr).unwrap();
     assert_eq!(balance.status.code(), Some(5), "{text}");
     assert!(text.contains(&format!("the peer {peer} dates block 1 ")), "{text}");
-    assert!(text.ends_with(" h ahead of this machine's clock\nhint: check this machine's date and time\n"), "{text}");
+
+    let for_people = tally_process::failure::for_people(&text);
+    assert!(
+        for_people.ends_with(" h ahead of this machine's clock\nhint: check this machine's date and time"),
+        "{text}"
+    );
 }
 
 #[test]

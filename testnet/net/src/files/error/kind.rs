@@ -6,7 +6,7 @@ use serde_json::json;
 tally_process::error_kinds! {
     /// The names are a promise to scripts. A kind that the wallet has too keeps its name when the testnet passes it on.
     pub enum Kind {
-        /// Another `testnet up` uses the directory, another attack runs, or another program has the port.
+        /// Another `tally testnet up` uses the directory, another attack runs, or another program has the port.
         InUse => 1,
         /// A file of the network, or a saved network, is damaged or of another version.
         FileDamaged => 1,
