@@ -61,8 +61,8 @@ def json_error(text: str) -> dict[str, Any]:
 
 def read_error(text: str) -> tuple[str, str | None]:
     """The message and the hint in what a program wrote to its standard error."""
-    if found := json_error(text):
-        return found["message"], found["hint"]
+    if json_error(text):
+        text = text.rstrip("\n").rpartition("\n")[0]
     # Notes may come before the error. Behind an empty line is general advice about the command line.
     error = ("\n" + text).rpartition("\nerror: ")[2].strip().partition("\n\n")[0]
     message, _, hint = error.partition("\nhint: ")
