@@ -20,9 +20,9 @@ use tally_wallet_library::files::network::NetworkError;
 use tally_wallet_library::files::state_file::StateFileError;
 use tally_wallet_library::files::wallet_file::FileError;
 use tally_wallet_library::payments::partial::PartialError;
-use tally_wallet_library::payments::removal::Remedy;
 use tally_wallet_library::payments::{WaitingError, WalletError};
 use tally_wallet_library::sources::NodesError;
+use tally_wallet_library::spending::Remedy;
 
 use crate::context::{ConfigError, ContextError};
 use crate::formats::UnreadableFile;

@@ -16,10 +16,10 @@ use tally_wallet_library::files::armour::ArmourError;
 use tally_wallet_library::files::network::NetworkError;
 use tally_wallet_library::files::wallet_file::FileError;
 use tally_wallet_library::payments::partial::PartialError;
-use tally_wallet_library::payments::removal::Remedy;
 use tally_wallet_library::payments::{NextStep, WaitingError, WalletError, WithheldCoins};
 use tally_wallet_library::sources::NodesError;
 use tally_wallet_library::sources::light::LightError;
+use tally_wallet_library::spending::Remedy;
 
 use super::advice::AdvisedCommand::{self, Abandon, Cancel, Retry, RetryAndWait, RetryAnyway, Transaction};
 use super::advice::ShownTxid;

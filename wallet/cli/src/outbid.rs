@@ -6,8 +6,8 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
-use tally_wallet_library::payments::removal::Remedy;
 use tally_wallet_library::payments::{OnlineWallet, SyncedState};
+use tally_wallet_library::spending::Remedy;
 
 use super::advice::{AdvisedCommand, ShownTxid};
 use super::{Context, Notices};

@@ -53,8 +53,8 @@
 //! | [`files`] | the wallet file and those beside it, safe from crashes |
 //! | [`events`] | what the library reports beside its results |
 //! | [`sources`] | where news comes from: nodes that the owner trusts, or peers in light mode |
-//! | [`payments`] | an open wallet, its chain data, and the state that a sync returns; fee rates and spendable coins |
-//! | [`spending`] | the steps of a payment; fee bumps, sweeps and merges |
+//! | [`payments`] | an open wallet, its chain data, and the state that a sync returns |
+//! | [`spending`] | the steps of a payment, with its coins and its fee; fee bumps, sweeps and merges |
 //! | [`contracts`] | atomic swaps and payment channels |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]

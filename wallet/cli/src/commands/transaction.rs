@@ -255,7 +255,7 @@ fn describe_absent(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes, txi
             parent.outputs.get(usize::try_from(coin.index).ok()?).copied()
         })
     };
-    let fee = synced.book().attempts().find(|attempt| attempt.txid == *txid).map(|attempt| attempt.fee);
+    let fee = synced.book().attempt(txid).map(|attempt| attempt.fee);
     Some(TransactionInfo {
         fee: fee.filter(|fee| *fee > Amount::ZERO),
         ..describe(transaction, &wallet.params.address_prefix, spent)

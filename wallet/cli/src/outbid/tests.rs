@@ -1,6 +1,6 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
-use tally_wallet_library::payments::removal::Remedy;
+use tally_wallet_library::spending::Remedy;
 
 use super::{FeeAdvice, command_for};
 use crate::Notices;

@@ -208,6 +208,10 @@ impl Book {
         self.orders.iter().flat_map(|order| &order.attempts)
     }
 
+    pub fn attempt(&self, txid: &Txid) -> Option<&Attempt> {
+        self.orders.iter().find_map(|order| order.attempt(txid))
+    }
+
     pub fn order(&self, id: OrderId) -> Result<&Order, OrderError> {
         Ok(&self.orders[self.index_of(id)?])
     }

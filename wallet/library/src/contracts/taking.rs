@@ -18,9 +18,9 @@ use super::ContractView;
 use crate::events::FileEvent;
 use crate::files::state_file::{ContractState, StateFile};
 use crate::payments::partial::{PartialInput, PartialTransaction};
-use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, NEXT_BLOCK, Pricing};
 use crate::payments::{OnlineWallet, Result};
 use crate::sources::known;
+use crate::spending::{DEFAULT_BLOCKS, NEXT_BLOCK, Pricing};
 
 /// An unconfirmed transaction that spends the same coins (a double spend).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,14 +162,14 @@ impl OnlineWallet {
 
     /// The fee rate that blocks are expected to ask of a usual payment.
     pub fn market(&mut self) -> Result<FeeRate> {
-        Ok(Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?.usual().rate)
+        Ok(Pricing::estimate(DEFAULT_BLOCKS, &mut self.nodes)?.usual().rate)
     }
 
     /// Prices `size` bytes that spend outputs of `parents`. With a deadline, however distant, they aim at the next
     /// block: the owner may not look again.
     pub(super) fn stake(&mut self, taking: &Taking, size: usize, parents: Vec<Txid>) -> Result<Stake> {
         let blocks = if taking.deadline.is_some() { NEXT_BLOCK } else { DEFAULT_BLOCKS };
-        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(blocks), &mut self.nodes)?.for_replacement();
+        let mut pricing = Pricing::estimate(blocks, &mut self.nodes)?.for_replacement();
         let fee = pricing.price(&mut self.nodes, size, parents)?.fee_for(size);
 
         Ok(Stake { value: taking.value(), size, market: FeeRate::of(fee, size), deadline: taking.deadline })

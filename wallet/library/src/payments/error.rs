@@ -147,7 +147,7 @@ impl WalletError {
     }
 
     /// Blames the recipients for a transaction that is too large, if their outputs take most of the room.
-    pub(super) fn with_recipients(self, recipients: usize) -> WalletError {
+    pub(crate) fn with_recipients(self, recipients: usize) -> WalletError {
         match self.selection() {
             Some(&SelectionError::TooLarge { size, max, .. }) if recipients > most_recipients() / 2 => {
                 WalletError::TooManyRecipients { recipients, size, max }

@@ -116,6 +116,6 @@ pub(super) fn fetch(nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction
     }
 }
 
-pub(super) fn lock_of(input: &Input) -> LockHash {
+pub(crate) fn lock_of(input: &Input) -> LockHash {
     input.witness.policy.hash()
 }

@@ -21,15 +21,8 @@
 //! | `synced_state` | [`SyncedState`] and [`LockedState`] |
 //! | [`history`] | the entries of the history, with their labels and recipients |
 //! | `sync` | the steps of a sync: from a [`Wallet`] to a [`SyncedState`] |
-//! | `coins` | the coins that a payment may spend |
-//! | [`pricing`] | the fee that a transaction must pay, and coin selection at that fee |
-//! | `planner` | coin selection for a payment that must conflict with earlier ones |
-//! | [`unconfirmed`] | finds the payment that `bump`, `cancel` or `speed-up` names |
-//! | `replacement` | plans the transaction that replaces it (RBF) |
-//! | [`removal`] | the later payments that a replacement removes, and a way to pay more that removes none |
 
 mod chain_data;
-mod coins;
 pub mod dates;
 mod error;
 pub mod history;
@@ -37,19 +30,14 @@ mod lists;
 mod lookup;
 mod notes;
 pub mod partial;
-pub(crate) mod planner;
-pub mod pricing;
-pub mod removal;
-pub(crate) mod replacement;
 mod sync;
 mod synced_state;
-pub mod unconfirmed;
 mod wallet;
 mod withheld;
 
-pub(crate) use coins::{Funds, SpendableCoins, why_not_spendable};
 pub use error::{NextStep, Result, WaitingError, WalletError};
 pub use lists::{few, list_txids};
+pub(crate) use lookup::lock_of;
 pub use notes::note_payment;
 pub(crate) use notes::{NewLabels, watch_payment};
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};

@@ -65,11 +65,11 @@ impl WithheldCoins {
         withheld
     }
 
-    pub(super) fn add_frozen(&mut self, coin: &OwnedCoin) {
+    pub(crate) fn add_frozen(&mut self, coin: &OwnedCoin) {
         self.frozen = saturating_sum([self.frozen, coin.value]);
     }
 
-    pub(super) fn add_waiting(&mut self, coin: &OwnedCoin, status: CoinStatus) {
+    pub(crate) fn add_waiting(&mut self, coin: &OwnedCoin, status: CoinStatus) {
         match status {
             CoinStatus::Pending => self.unconfirmed = saturating_sum([self.unconfirmed, coin.value]),
             CoinStatus::Immature { matures_at } => {

@@ -10,10 +10,9 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
 use tally_wallet_core::orders::{Answer, Command, Fate};
 
-use super::Warning;
 use super::warnings::NewTransaction;
+use super::{Removal, Warning};
 use crate::events::WalletEvent;
-use crate::payments::removal::Removal;
 use crate::payments::{
     LockedState, OnlineWallet, Result, SyncOptions, SyncedState, WaitingError, Wallet, WalletError, watch_payment,
 };

@@ -7,10 +7,9 @@ use tally_primitives::units::Amount;
 use tally_wallet_core::orders::{Command, Terms};
 use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 
-use super::plan::Signers;
+use super::pricing::{DEFAULT_BLOCKS, Pricing};
 use super::{Plan, PlanKind};
 use crate::events::WalletEvent;
-use crate::payments::pricing::{DEFAULT_BLOCKS, FeeChoice, Pricing};
 use crate::payments::{LockedState, OnlineWallet, Result};
 
 impl OnlineWallet {
@@ -33,7 +32,7 @@ impl OnlineWallet {
         let mut coins = self.wallet.spendable(snapshot);
         coins.sort_by_key(|coin| (coin.height.is_some(), coin.value, coin.outpoint));
 
-        let mut pricing = Pricing::ask(FeeChoice::WithinBlocks(DEFAULT_BLOCKS), &mut self.nodes)?;
+        let mut pricing = Pricing::estimate(DEFAULT_BLOCKS, &mut self.nodes)?;
         pricing.exclude_strangers(synced);
 
         let request = Request {
@@ -47,7 +46,7 @@ impl OnlineWallet {
 
         // The order gets its terms and its contract in `send_funding`.
         let command = Command::Fund { terms: Terms::default(), contract: String::new() };
-        Ok(Plan::new(PlanKind::Funding, priced, Signers::default(), command))
+        Ok(Plan::new(PlanKind::Funding, priced, command))
     }
 
     /// Sends the funding of a swap or channel, or its fee bump, and returns that. `contract` is the command that

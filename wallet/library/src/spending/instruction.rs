@@ -4,15 +4,14 @@ use tally_primitives::address::Address;
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::OutPoint;
-use tally_primitives::units::{Amount, FeeRate};
+use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{Label, saturating_sum, sum};
 use tally_wallet_core::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
-use tally_wallet_core::plan::FeeLimit;
 use tally_wallet_core::policies::PolicyUseError;
 
-use super::LockedWallet;
-use crate::payments::pricing::FeeChoice;
-use crate::payments::{Funds, OnlineWallet, Result, Wallet};
+use super::coins::Funds;
+use super::{FeeRequest, LockedWallet};
+use crate::payments::{OnlineWallet, Result, Wallet};
 
 #[derive(Debug, Default)]
 pub struct Instruction {
@@ -41,28 +40,6 @@ pub struct Payee {
 impl Payee {
     pub fn new(address: Address, amount: SendAmount) -> Payee {
         Payee { address, amount, label: None, requested: None }
-    }
-}
-
-/// What is left open is the wallet's choice.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct FeeRequest {
-    pub rate: Option<FeeRate>,
-    /// Without a `rate`: the number of blocks for the node's estimate.
-    pub confirm_within: Option<u32>,
-    pub max_fee: Option<Amount>,
-}
-
-impl FeeRequest {
-    pub(super) fn choice(self, default_blocks: u32) -> FeeChoice {
-        match self.rate {
-            Some(rate) => FeeChoice::Rate(rate),
-            None => FeeChoice::WithinBlocks(self.confirm_within.unwrap_or(default_blocks)),
-        }
-    }
-
-    pub(super) fn limit(self) -> FeeLimit {
-        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
     }
 }
 
@@ -96,10 +73,7 @@ impl Instruction {
 
         // `max` is another payment once more money has come.
         if terms.max_to().is_some() {
-            let Funds { coins, withheld, .. } = match policy {
-                Some(policy) => Funds::of_policy(wallet, &locked.synced, nodes, policy, &[])?,
-                None => Funds::of_wallet(wallet, &locked.synced.snapshot),
-            };
+            let Funds { coins, withheld, .. } = Funds::find(wallet, &locked.synced, nodes, policy, &[])?;
             let before = saturating_sum([sum(&coins), withheld.waiting()]);
             options.balances = Some(Balances { before, after: before });
         }

@@ -19,7 +19,11 @@
 //! | modules | what |
 //! |---|---|
 //! | `locked_wallet` | [`LockedWallet`] |
+//! | `coins` | the coins that a payment may spend |
+//! | `pricing` | the fee that a transaction must pay, and coin selection at that fee |
+//! | `conflicts` | coin selection for a payment that must conflict with earlier ones |
 //! | `instruction` | what the owner asks for |
+//! | `removal` | the later payments that a replacement removes |
 //! | `warnings` | what a transaction may do against its owner's intention |
 //! | `plan` | [`Plan`], and its comparison with the other orders |
 //! | `find_order`, `labels`, `select_coins`, `sending` | the steps |
@@ -30,6 +34,8 @@
 //! | `abandon` | ends an order without a transaction |
 
 mod abandon;
+mod coins;
+mod conflicts;
 mod fee_bumping;
 mod find_order;
 mod finished;
@@ -39,19 +45,24 @@ mod labels;
 mod locked_wallet;
 mod partial;
 mod plan;
+mod pricing;
+mod removal;
 mod select_coins;
 mod sending;
 mod transfers;
 mod warnings;
 
 pub use abandon::Abandonment;
-pub use fee_bumping::{CancelStep, Original, RemakeEvent, Withdrawal};
+pub use fee_bumping::{CancelStep, Original, RemakeEvent, Remedy, Withdrawal};
 pub use find_order::{FoundOrder, Question, UnpaidOrder};
 pub use finished::{Delivery, FinishedTransaction};
-pub use instruction::{FeeRequest, Instruction, Payee};
+pub use instruction::{Instruction, Payee};
 pub use locked_wallet::{Consent, LockedWallet};
 pub use partial::PartialPlan;
 pub use plan::{EarlierPayment, PaymentDetails, Plan, PlanKind, Remake};
+pub(crate) use pricing::{DEFAULT_BLOCKS, Pricing};
+pub use pricing::{FeeRequest, NEXT_BLOCK, Price, RateSource};
+pub use removal::{Payer, Removal, Removed};
 pub use sending::{ApprovedPayment, SentPayment, SignedPayment, StoredPayment};
 pub use transfers::{Holding, HoldingReason, SweepSource, TransferPlans};
 pub use warnings::Warning;

@@ -5,12 +5,13 @@ use tally_wallet_core::keys::Keychain;
 use tally_wallet_core::orders::{OrderError, SendRequest};
 use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Payment, Request};
 
+use super::coins::Funds;
+use super::conflicts::Conflicts;
+use super::pricing::{Price, PricedPayment, Pricing};
 use super::warnings::NewTransaction;
 use super::{Instruction, Warning};
 use crate::payments::partial::{OpenCoins, PartialInput, PartialTransaction, open_coins};
-use crate::payments::planner::{Conflicts, Planner};
-use crate::payments::pricing::{DEFAULT_BLOCKS, Price, PricedPayment, Pricing};
-use crate::payments::{Funds, OnlineWallet, Result, SyncOptions, WalletError};
+use crate::payments::{OnlineWallet, Result, SyncOptions};
 
 pub struct PartialPlan {
     pub partial: PartialTransaction,
@@ -39,21 +40,18 @@ impl OnlineWallet {
 
         // As with every payment, a cancelled one that is made again or corrected must arrive only once.
         if let Some(order) = synced.review().failed_cancellation(&terms) {
-            let source = OrderError::PaidAfterAll { order };
-            return Err(WalletError::Undecided { source, order: synced.book().reference(order) });
+            return Err(synced.with_reference(OrderError::PaidAfterAll { order }));
         }
         let conflicts = Conflicts::of(&synced, &SendRequest { terms: terms.clone(), ..SendRequest::default() }, None);
 
-        let Funds { height: tip, coins, withheld } = match &policy {
-            Some(policy) => Funds::of_policy(wallet, &synced, nodes, policy, &synced.payments_of(&conflicts.orders()))?,
-            None => Funds::of_wallet(wallet, &synced.snapshot),
-        };
+        let replaced = synced.payments_of(&conflicts.orders());
+        let Funds { height: tip, coins, withheld } = Funds::find(wallet, &synced, nodes, policy.as_ref(), &replaced)?;
         let change = policy.clone().map_or_else(|| wallet.account.policy(wallet.own_path(Keychain::Change)), Ok)?;
 
         // The policies of the wallet's own coins differ only in their keys.
         let OpenCoins { coins, input_size } = open_coins(coins, &change, way, tip.next())?;
 
-        let pricing = Pricing::ask(instruction.fee.choice(DEFAULT_BLOCKS), nodes)?;
+        let pricing = Pricing::ask(instruction.fee, nodes)?;
         let limit = FeeLimit::UpTo(instruction.fee.max_fee.unwrap_or(DEFAULT_MAX_FEE));
         let request = Request {
             recipients: terms.recipients.clone(),
@@ -61,24 +59,20 @@ impl OnlineWallet {
             input_size,
             ..Request::all_to(change.hash(), pricing.usual().rate, limit)
         };
-        let mut planner = Planner { synced: &synced, ledger: wallet.ledger(), nodes, pricing };
-        let planned = planner.plan_conflicting(&conflicts, request, &coins);
+        let planned = conflicts.select_coins(self, &synced, pricing, request, &coins);
         let PricedPayment { payment, price } = planned.map_err(|error| error.with_withheld(withheld))?;
 
+        let OnlineWallet { wallet, nodes } = self;
         let mut inputs = Vec::new();
         for coin in &payment.spent {
             inputs.push(PartialInput::of(coin, policy.clone().map_or_else(|| wallet.account.policy(coin.path), Ok)?));
         }
         let coins = Vec::from_iter(inputs.iter().map(|input| input.outpoint));
         let genesis = wallet.params.genesis_hash();
+        let memo = instruction.memo.clone().into_bytes();
 
         Ok(PartialPlan {
-            partial: PartialTransaction::new(
-                genesis,
-                inputs,
-                payment.outputs.clone(),
-                instruction.memo.clone().into_bytes(),
-            )?,
+            partial: PartialTransaction::new(genesis, inputs, payment.outputs.clone(), memo)?,
             height: tip.next(),
             held_back: price.held_back(&payment, nodes).map(Warning::HeldBack),
             warnings: NewTransaction { order: None, terms: &terms, coins: &coins }.drafts_with_its_coins(&synced, &[]),

@@ -9,14 +9,15 @@ use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 use tally_wallet_core::ledger::OwnedCoin;
 use tally_wallet_core::orders::{Command, OrderId};
-use tally_wallet_core::plan::{OtherKeys, Payment, Signer};
+use tally_wallet_core::plan::{Payment, Signer};
 use tally_wallet_core::policies::UnixTime;
 
+use super::coins::SpendableCoins;
+use super::pricing::{Price, PricedPayment};
+use super::removal::{Removal, Removed, replaced_by};
 use super::warnings::NewTransaction;
 use super::{LockedWallet, Payee, Warning};
-use crate::payments::pricing::{Price, PricedPayment};
-use crate::payments::removal::{Removal, Removed, replaced_by};
-use crate::payments::{AttemptRecord, Result, Wallet, WithheldSum, transfer_command};
+use crate::payments::{AttemptRecord, Result, Wallet, WithheldSum};
 
 /// The next attempt of an order, with all that its owner should know before they agree.
 pub struct Plan {
@@ -29,7 +30,10 @@ pub struct Plan {
     /// Those of them that the wallet then makes again, parents first.
     pub remakes: Vec<Remake>,
     pub warnings: Vec<Warning>,
-    pub(super) signers: Signers,
+    /// The conditions of its policy that others must meet.
+    pub missing: Option<String>,
+    /// `None` for the wallet's own coins.
+    pub(super) keys: Option<Rc<dyn Signer>>,
     pub(super) record: AttemptRecord,
 }
 
@@ -98,22 +102,8 @@ pub struct Remake {
     pub is_awaited: bool,
 }
 
-#[derive(Default)]
-pub(super) struct Signers {
-    /// `None` for the wallet's own coins.
-    pub keys: Option<Rc<dyn Signer>>,
-    /// The conditions of a policy that others must meet.
-    pub missing: Option<String>,
-}
-
-impl Signers {
-    pub fn new(keys: Option<OtherKeys>, missing: Option<String>) -> Signers {
-        Signers { keys: keys.map(|keys| Rc::new(keys) as Rc<dyn Signer>), missing }
-    }
-}
-
 impl Plan {
-    pub(super) fn new(kind: PlanKind, priced: PricedPayment, signers: Signers, command: Command) -> Plan {
+    pub(super) fn new(kind: PlanKind, priced: PricedPayment, command: Command) -> Plan {
         let PricedPayment { payment, price } = priced;
         let record = AttemptRecord { fee: payment.fee, max_to: payment.max_to, ..AttemptRecord::new(command) };
 
@@ -124,23 +114,20 @@ impl Plan {
             removal: Removal::default(),
             remakes: Vec::new(),
             warnings: Vec::new(),
-            signers,
+            missing: None,
+            keys: None,
             record,
         }
     }
 
-    pub(super) fn transfer(priced: PricedPayment, signers: Signers) -> Plan {
-        Plan::new(PlanKind::Transfer, priced, signers, transfer_command())
+    /// For a plan that spends these coins, which may be those of a policy.
+    pub(super) fn signed_like(self, spendable: SpendableCoins) -> Plan {
+        Plan { keys: spendable.signer.map(|keys| Rc::new(keys) as _), missing: spendable.missing, ..self }
     }
 
     /// Whether the transaction stays unsigned, because this wallet only watches, or because others must sign too.
     pub fn is_draft(&self) -> bool {
         self.record.is_draft
-    }
-
-    /// The conditions of its policy that others must meet.
-    pub fn missing(&self) -> Option<&str> {
-        self.signers.missing.as_deref()
     }
 
     /// The transaction that a fee bump or a cancellation replaces.
@@ -163,7 +150,7 @@ impl Plan {
     }
 
     pub(super) fn signer<'a>(&'a self, wallet: &'a Wallet) -> &'a dyn Signer {
-        self.signers.keys.as_deref().unwrap_or(&wallet.account)
+        self.keys.as_deref().unwrap_or(&wallet.account)
     }
 
     pub(super) fn unsigned(&self, wallet: &Wallet) -> Result<Transaction> {
@@ -182,7 +169,7 @@ impl LockedWallet {
     pub(super) fn compare_with_orders(&mut self, mut plan: Plan) -> Result<Plan> {
         let transaction = plan.unsigned(&self.online.wallet)?;
         let coins: BTreeSet<OutPoint> = plan.payment.spent.iter().map(|coin| coin.outpoint).collect();
-        plan.record.is_draft = !self.online.wallet.account.can_sign() || plan.missing().is_some();
+        plan.record.is_draft = !self.online.wallet.account.can_sign() || plan.missing.is_some();
         plan.warnings.extend(plan.price.held_back(&plan.payment, &mut self.online.nodes).map(Warning::HeldBack));
 
         let replaced = plan.replaces().map_or_else(|| replaced_by(&self.synced, &coins), |original| vec![original]);

@@ -1,28 +1,25 @@
 //! Step 2 of a payment: `select_coins` has its steps. The algorithm is in [`tally_wallet_core::selection`]. Two layers
-//! around it may ask it again: `planner` adds coins that conflict with earlier attempts, and `pricing` the fee for
+//! around it may ask it again: `conflicts` adds coins that conflict with earlier attempts, and `pricing` the fee for
 //! unconfirmed parents.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
-use tally_wallet_core::ledger::{OwnedCoin, Snapshot, saturating_sum, sum};
+use tally_wallet_core::ledger::{OwnedCoin, saturating_sum, sum};
 use tally_wallet_core::orders::{
     Agreement, Circumstances, CoinChoice, Command, Intent, OrderId, OrderRef, SendRequest,
 };
 use tally_wallet_core::plan::{Parents, Payment, Request};
 
-use super::plan::Signers;
+use super::coins::SpendableCoins;
+use super::conflicts::Conflicts;
+use super::pricing::{PricedPayment, Pricing};
 use super::{
     EarlierPayment, FeeRequest, Instruction, LockedWallet, Payee, PaymentDetails, Plan, PlanKind, UnpaidOrder,
 };
-use crate::payments::planner::{Conflicts, Planner};
-use crate::payments::pricing::{DEFAULT_BLOCKS, PricedPayment, Pricing};
-use crate::payments::{
-    OnlineWallet, Result, SpendableCoins, SyncedState, Wallet, WalletError, WithheldReason, WithheldSum, history,
-    why_not_spendable,
-};
+use crate::payments::{OnlineWallet, Result, SyncedState, Wallet, WalletError, WithheldReason, WithheldSum, history};
 
 impl LockedWallet {
     /// Plans the next transaction of an order.
@@ -75,7 +72,7 @@ impl LockedWallet {
         let earlier = EarlierAttempts::find(synced, order, choice, &request)?;
 
         // 2. Ask the node for a fee rate, unless the owner has named one.
-        let mut pricing = Pricing::ask(instruction.fee.choice(DEFAULT_BLOCKS), &mut online.nodes)?;
+        let mut pricing = Pricing::ask(instruction.fee, &mut online.nodes)?;
         if consent.is_given {
             pricing.exclude_strangers(synced);
         }
@@ -95,9 +92,8 @@ impl LockedWallet {
         let labels = self.labels_of(&request, &instruction.payees, &priced.payment);
         let command = command_for(order, request, &priced.payment);
         let details = self.describe(instruction, &priced.payment, &earlier, &spendable);
-        let signers = Signers::new(spendable.signer, spendable.missing);
 
-        let mut plan = Plan::new(PlanKind::Payment(details), priced, signers, command);
+        let mut plan = Plan::new(PlanKind::Payment(details), priced, command).signed_like(spendable);
         plan.record.circumstances = Circumstances { coins: choice, max_fee, ..Circumstances::default() };
         plan.record.labels = labels;
         Ok(plan)
@@ -111,8 +107,8 @@ impl LockedWallet {
         spendable: &mut SpendableCoins,
         pricing: Pricing,
     ) -> Result<PricedPayment> {
-        let OnlineWallet { wallet, nodes } = &mut self.online;
-        let synced = &self.synced;
+        let LockedWallet { synced, online, .. } = self;
+        let wallet = &online.wallet;
 
         let earlier_change = earlier.repeated.and_then(|txid| change_of_draft(wallet, synced, &txid));
         let target = Request {
@@ -121,20 +117,21 @@ impl LockedWallet {
             memo: request.options.memo.clone().into_bytes(),
             change_to: earlier_change.unwrap_or(spendable.change_to),
             limit: instruction.fee.limit(),
-            must_spend: match earlier.agreed {
-                Some(_) => Vec::new(),
-                None => take_named(wallet, &synced.snapshot, spendable, &instruction.coins)?,
+            must_spend: match &earlier.agreed {
+                Some(agreed) => agreed.among(&spendable.coins)?,
+                None => spendable.take_named(wallet, &synced.snapshot, &instruction.coins)?,
             },
             input_size: spendable.input_size,
             parents: Parents::default(),
         };
 
-        let mut planner = Planner { synced, ledger: wallet.ledger(), nodes, pricing };
-        let planned = match &earlier.agreed {
-            Some(agreed) => planner.plan_within(agreed.order, &agreed.agreement, target, &spendable.coins),
-            None => planner.plan_conflicting(&earlier.conflicts, target, &spendable.coins),
+        let Some(agreed) = &earlier.agreed else {
+            let planned = earlier.conflicts.select_coins(online, synced, pricing, target, &spendable.coins);
+            return planned.map_err(|error| error.with_withheld(spendable.withheld));
         };
-        planned.map_err(|error| error.with_withheld(spendable.withheld))
+        let own_order = Conflicts { cancelled: Vec::new(), own: Some(agreed.order.id()) };
+        let planned = own_order.select_coins(online, synced, pricing, target, &[]);
+        planned.map_err(|error| if error.lacks_funds() { agreed.refusal("they are not enough now") } else { error })
     }
 
     fn describe(
@@ -178,12 +175,6 @@ struct EarlierAttempts {
     agreed: Option<AgreedCoins>,
 }
 
-/// The only coins that an order may spend.
-struct AgreedCoins {
-    order: OrderRef,
-    agreement: Agreement,
-}
-
 impl EarlierAttempts {
     fn find(synced: &SyncedState, order: UnpaidOrder, choice: CoinChoice, request: &SendRequest) -> Result<Self> {
         let own = if let UnpaidOrder::Existing(id) = order { Some(id) } else { None };
@@ -197,6 +188,35 @@ impl EarlierAttempts {
             Some(AgreedCoins { order: earlier.reference(), agreement: synced.book().agreement(earlier)? })
         });
         Ok(EarlierAttempts { conflicts, payments, repeated, agreed })
+    }
+}
+
+/// The only coins that an order may spend.
+struct AgreedCoins {
+    order: OrderRef,
+    agreement: Agreement,
+}
+
+impl AgreedCoins {
+    /// As far as the wallet still has them.
+    fn among(&self, coins: &[OwnedCoin]) -> Result<Vec<OwnedCoin>> {
+        if self.agreement.is_lost() {
+            return Err(self.refusal("an earlier version of the wallet has not kept them"));
+        }
+
+        let agreed = Vec::from_iter(coins.iter().filter(|coin| self.agreement.includes(&coin.outpoint)).cloned());
+        let outpoints: Vec<OutPoint> = agreed.iter().map(|coin| coin.outpoint).collect();
+        if outpoints.len() < self.agreement.min_coins() {
+            return Err(self.refusal("one that it needs is spent, frozen or missing"));
+        }
+        if !self.agreement.allows(&outpoints, sum(&agreed)) {
+            return Err(self.refusal("a larger coin has replaced one of them"));
+        }
+        Ok(agreed)
+    }
+
+    fn refusal(&self, problem: &'static str) -> WalletError {
+        WalletError::BeyondAgreement { order: self.order, problem }
     }
 }
 
@@ -225,29 +245,9 @@ fn command_for(order: UnpaidOrder, mut request: SendRequest, payment: &Payment) 
     }
 }
 
-/// The coins that the owner has named. If there are any, no other coin remains spendable.
-fn take_named(
-    wallet: &Wallet,
-    snapshot: &Snapshot,
-    spendable: &mut SpendableCoins,
-    named: &[OutPoint],
-) -> Result<Vec<OwnedCoin>> {
-    let named = Vec::from_iter(named.iter().copied().collect::<BTreeSet<OutPoint>>());
-    let coins = spendable.named_coins(&named, |outpoint| match &spendable.signer {
-        None => why_not_spendable(wallet, snapshot, outpoint),
-        Some(_) => WalletError::CoinOutsidePolicy { coin: outpoint },
-    })?;
-
-    if !named.is_empty() {
-        spendable.coins.clear();
-        spendable.withheld = Default::default();
-    }
-    Ok(coins)
-}
-
 /// The change address of an unsigned attempt. With it, the command prints the same transaction again.
 fn change_of_draft(wallet: &Wallet, synced: &SyncedState, txid: &Txid) -> Option<LockHash> {
-    synced.book().attempts().find(|attempt| attempt.txid == *txid && attempt.is_draft())?;
+    synced.book().attempt(txid).filter(|attempt| attempt.is_draft())?;
     synced.book().graph().get(txid)?.outputs.iter().map(|output| output.lock).find(|lock| wallet.is_change(lock))
 }
 

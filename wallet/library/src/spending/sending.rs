@@ -60,7 +60,7 @@ impl LockedWallet {
     /// Whether the caller must ask the owner before [`Self::approve`]. A wallet that only watches signs nothing and sends
     /// nothing.
     pub fn needs_consent(&self, plan: &Plan) -> bool {
-        self.consent.is_pending() && (!plan.is_draft() || plan.missing().is_some())
+        self.consent.is_pending() && (!plan.is_draft() || plan.missing.is_some())
     }
 
     /// Call this once the owner has agreed. A transaction that others must sign too gets this wallet's signatures only now.
@@ -75,7 +75,7 @@ impl LockedWallet {
             self.synced.try_out(&plan.record, transaction, check).flatten()?;
         }
 
-        if let Some(partial) = partial.as_mut().filter(|_| plan.missing().is_some()) {
+        if let Some(partial) = partial.as_mut().filter(|_| plan.missing.is_some()) {
             self.online.wallet.sign_partial(partial)?;
         }
         Ok(ApprovedPayment(signed))

@@ -8,9 +8,8 @@ use tally_primitives::transaction::OutPoint;
 use tally_wallet_core::orders::safeguards::Cancellation;
 use tally_wallet_core::orders::{Order, OrderId, Terms};
 
+use super::{Payer, Removal, Removed};
 use crate::events::{Advice, HeldBack};
-use crate::payments::removal::{Payer, Removal, Removed};
-use crate::payments::unconfirmed::SpedUpPayment;
 use crate::payments::{SyncedState, Wallet};
 
 pub enum Warning {
@@ -22,10 +21,11 @@ pub enum Warning {
         replaced: Vec<Txid>,
         advice: Option<Advice>,
     },
-    /// The cancelled transaction only speeds up this payment, which goes on.
+    /// The cancelled transaction only speeds up this payment, which goes on. It `is_own` if this wallet pays it.
     CancelsOnlyChild {
         child: Txid,
-        payment: SpedUpPayment,
+        payment: Txid,
+        is_own: bool,
     },
     RepeatedAddress {
         address: Address,

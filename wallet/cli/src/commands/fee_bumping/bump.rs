@@ -5,9 +5,8 @@ use serde::Serialize;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::saturating_sum;
-use tally_wallet_library::payments::removal::{Remedy, Removal};
 use tally_wallet_library::payments::{WaitingError, history};
-use tally_wallet_library::spending::LockedWallet;
+use tally_wallet_library::spending::{LockedWallet, Remedy, Removal};
 
 use super::{FeeBumpArgs, remake_removed};
 use crate::commands::Printed;

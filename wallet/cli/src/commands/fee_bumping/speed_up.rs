@@ -2,7 +2,7 @@
 
 use tally_wallet_library::payments::WaitingError::{NothingForUs, SpentBy, SpentByUnsent};
 use tally_wallet_library::payments::WalletError;
-use tally_wallet_library::payments::removal::Remedy;
+use tally_wallet_library::spending::Remedy;
 
 use super::FeeBumpArgs;
 use crate::commands::Printed;

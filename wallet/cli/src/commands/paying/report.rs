@@ -130,7 +130,7 @@ impl Report {
             drops: plan.removal.payments(),
             hex: plan.is_draft().then(|| hex::encode(encode::encode(transaction))),
             partial: partial.as_ref().map(|partial| partial.to_text()),
-            missing: plan.missing().map(str::to_owned),
+            missing: plan.missing.clone(),
             signed: !plan.is_draft(),
             ..Report::new(transaction.txid(), plan.payment.fee, plan.payment.size)
         }

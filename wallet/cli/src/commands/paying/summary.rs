@@ -10,9 +10,9 @@ use tally_process::terminal::has_unicode;
 use tally_wallet_core::ledger::{OwnedCoin, saturating_sum};
 use tally_wallet_core::plan::Payment;
 use tally_wallet_library::payments::WithheldSum;
-use tally_wallet_library::payments::pricing::{NEXT_BLOCK, Price, RateSource};
-use tally_wallet_library::payments::removal::Removed;
-use tally_wallet_library::spending::{EarlierPayment, Payee, PaymentDetails, Plan, PlanKind};
+use tally_wallet_library::spending::{
+    EarlierPayment, NEXT_BLOCK, Payee, PaymentDetails, Plan, PlanKind, Price, RateSource, Removed,
+};
 
 use crate::Context;
 use crate::flow::{Flow, Row};
@@ -21,7 +21,7 @@ use crate::table::shorten_id;
 
 pub(super) fn question(plan: &Plan) -> &'static str {
     match plan.kind {
-        _ if plan.missing().is_some() => "Sign it for the others?",
+        _ if plan.missing.is_some() => "Sign it for the others?",
         PlanKind::Bump { .. } => "Replace it?",
         PlanKind::Cancellation { is_child_only: true, .. } => "Replace only this transfer?",
         PlanKind::Cancellation { .. } => "Cancel the payment?",

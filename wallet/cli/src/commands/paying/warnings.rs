@@ -8,9 +8,7 @@ use tally_wallet_core::orders::OrderId;
 use tally_wallet_core::orders::safeguards::Cancellation;
 use tally_wallet_library::events::{Advice, HeldBack};
 use tally_wallet_library::payments::list_txids;
-use tally_wallet_library::payments::removal::{Payer, Removed};
-use tally_wallet_library::payments::unconfirmed::SpedUpPayment;
-use tally_wallet_library::spending::Warning;
+use tally_wallet_library::spending::{Payer, Removed, Warning};
 
 use crate::Context;
 use crate::advice::{AdvisedCommand, ShownTxid, advice_text};
@@ -36,7 +34,7 @@ fn text(context: &Context, names: &Names, warning: &Warning) -> String {
     match warning {
         Warning::HeldBack(held_back) => format!("{}. {}", held_back_text(held_back), why_held_back(held_back)),
         Warning::Removes { removed, replaced, advice } => removal_text(context, *removed, replaced, advice.clone()),
-        Warning::CancelsOnlyChild { child, payment: SpedUpPayment { txid, is_own } } => {
+        Warning::CancelsOnlyChild { child, payment: txid, is_own } => {
             let cancel = AdvisedCommand::Cancel(ShownTxid::Whole(*txid)).line(&context.command());
             let advice =
                 if *is_own { format!("To cancel it, run `{cancel}`") } else { "Only its payer can cancel it".into() };

@@ -21,7 +21,7 @@ use crate::sources::{Nodes, NodesError, known};
 const MAX_BYTES: usize = 100_000;
 
 #[derive(Default)]
-pub(in crate::payments) struct Ancestors {
+pub(crate) struct Ancestors {
     transactions: Vec<Stored>,
     places: BTreeMap<Txid, Place>,
 }
@@ -39,12 +39,7 @@ impl SyncedState {
     ///
     /// It leaves out those that [the node lacks](unless_missing). Any other failure stops the command before it stores
     /// its attempt, because the wallet searches only then. That is as safe as a crash at this point.
-    pub(in crate::payments) fn fetch_ancestors(
-        &self,
-        ledger: &Ledger,
-        nodes: &mut Nodes,
-        coins: &[OwnedCoin],
-    ) -> Result<Ancestors> {
+    pub(crate) fn fetch_ancestors(&self, ledger: &Ledger, nodes: &mut Nodes, coins: &[OwnedCoin]) -> Result<Ancestors> {
         let mut search = Search::new(self, ledger, coins);
         while let Some(txid) = search.next_txid() {
             search.visit(nodes, txid)?;

@@ -99,7 +99,7 @@ impl SyncedState {
     }
 
     /// The error of a payment that cannot conflict with this cancelled order.
-    pub(super) fn still_cancelling(&self, source: OrderError, id: OrderId) -> WalletError {
+    pub(crate) fn still_cancelling(&self, source: OrderError, id: OrderId) -> WalletError {
         let cancellation = match self.book.order(id) {
             Ok(order) => self.review().cancellation_of(order),
             Err(error) => return error.into(),

@@ -83,7 +83,7 @@ impl SyncedState {
         Ok(())
     }
 
-    pub(in crate::payments) fn stored_or_fetched(&self, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>> {
+    pub(crate) fn stored_or_fetched(&self, nodes: &mut Nodes, txid: &Txid) -> Result<Option<Transaction>> {
         self.book.graph().get(txid).map_or_else(|| fetch(nodes, txid), |stored| Ok(Some(stored.clone())))
     }
 

@@ -33,7 +33,12 @@ impl Wallet {
     /// The path of an address, if it is one of the wallet's.
     pub fn path_of(&mut self, lock: &LockHash) -> Result<Option<KeyPath>> {
         self.derive_to(0)?;
-        Ok(self.chain.addresses.path_of(lock))
+        Ok(self.known_path_of(lock))
+    }
+
+    /// Among the addresses that the wallet has derived so far.
+    pub(crate) fn known_path_of(&self, lock: &LockHash) -> Option<KeyPath> {
+        self.chain.addresses.path_of(lock)
     }
 
     pub fn address_at(&mut self, path: KeyPath) -> Result<Address> {

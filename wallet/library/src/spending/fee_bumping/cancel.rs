@@ -5,14 +5,13 @@ use std::collections::BTreeSet;
 
 use tally_primitives::hash::Txid;
 use tally_wallet_core::ledger::spends;
-use tally_wallet_core::orders::{Command, Event, Order, OrderId, Receipt};
+use tally_wallet_core::orders::{Event, Order, OrderId, Receipt};
+use tally_wallet_core::plan::Request;
 
+use super::unconfirmed::sped_up_by;
 use super::{Original, added_coins};
 use crate::payments::Result;
-use crate::payments::removal::Removal;
-use crate::payments::unconfirmed::sped_up_by;
-use crate::spending::plan::Signers;
-use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Warning};
+use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing, Removal, Warning};
 
 pub enum CancelStep {
     /// [`LockedWallet::find_original`] says why, if this transaction cannot be replaced.
@@ -67,22 +66,34 @@ impl LockedWallet {
         }
     }
 
+    /// Pays the coins back to this wallet, or to their policy.
     pub fn plan_cancellation(&mut self, original: Original, fee: FeeRequest) -> Result<Plan> {
-        let Original { order, replaceable } = original;
-        let txid = replaceable.payment.txid;
-        let is_child_only = !self.payments_that_go_on(txid)?.is_empty();
+        let Original { payment, spendable, spent, .. } = &original;
+        let is_child_only = !self.payments_that_go_on(payment.txid)?.is_empty();
 
-        let pricing = self.urgent_pricing(fee)?;
-        let priced = replaceable.plan_cancellation(&mut self.online.nodes, pricing, fee.limit())?;
+        let nodes = &mut self.online.nodes;
+        let mut pricing = Pricing::urgent(fee, nodes)?.for_replacement();
+        let mut request = Request {
+            must_spend: spent.clone(),
+            input_size: spendable.input_size,
+            ..Request::all_to(spendable.change_to, pricing.usual().rate, fee.limit())
+        };
+
+        // If the coins cannot pay the fee, another one helps.
+        let mut planned = original.outbid(&mut pricing, nodes, &request, &[]);
+        if planned.as_ref().is_err_and(|error| error.selection().is_some()) {
+            request.must_spend.extend(spendable.coins.iter().max_by_key(|coin| coin.value).cloned());
+            planned = original.outbid(&mut pricing, nodes, &request, &[]);
+        }
+        let priced = planned.map_err(|error| error.with_withheld(spendable.withheld))?;
 
         let kind = PlanKind::Cancellation {
-            original: txid,
+            original: payment.txid,
             is_child_only,
-            is_back_to_policy: replaceable.spendable.keeps_change(),
-            added: added_coins(&priced.payment, |coin| spends(&replaceable.payment.transaction, coin)),
+            is_back_to_policy: spendable.keeps_change(),
+            added: added_coins(&priced.payment, |coin| spends(&payment.transaction, coin)),
         };
-        let signers = Signers::new(replaceable.spendable.signer, replaceable.spendable.missing);
-        self.compare_with_orders(Plan::new(kind, priced, signers, Command::Cancel(order)))
+        self.replace(original, kind, priced)
     }
 
     /// `typed` is the attempt that the owner has named.
@@ -109,7 +120,6 @@ impl LockedWallet {
     /// The payments that go on if this transaction is cancelled. After a speed-up, the newest txid that the owner has seen
     /// is the child's.
     pub fn payments_that_go_on(&mut self, child: Txid) -> Result<Vec<Warning>> {
-        let payments = sped_up_by(&mut self.online, &self.synced, child)?;
-        Ok(payments.into_iter().map(|payment| Warning::CancelsOnlyChild { child, payment }).collect())
+        sped_up_by(&mut self.online, &self.synced, child)
     }
 }

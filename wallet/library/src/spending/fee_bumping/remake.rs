@@ -2,9 +2,9 @@
 
 use tally_wallet_core::orders::{Caller, Event};
 
-use crate::payments::pricing::minimum_rate;
 use crate::payments::{OrderHandling, Result, SyncOptions, WalletError};
 use crate::sources::Scope;
+use crate::spending::pricing::minimum_rate;
 use crate::spending::{ApprovedPayment, FeeRequest, FoundOrder, LockedWallet, Remake, SentPayment, Warning};
 
 /// What happens to one removed payment.
@@ -61,7 +61,7 @@ impl LockedWallet {
             return Ok(None);
         };
         let plan = self.plan_retry(remake.order, fee)?;
-        if plan.missing().is_some() {
+        if plan.missing.is_some() {
             return Ok(None);
         }
         report(RemakeEvent::Warnings(&plan.warnings));

@@ -8,10 +8,9 @@ use tally_wallet_core::orders::Order;
 use tally_wallet_core::plan::{FeeLimit, Request};
 
 use super::added_coins;
-use crate::payments::pricing::{PricedPayment, Pricing, RateSource, if_short, incremental_rate, step_above};
-use crate::payments::unconfirmed::WaitingPayment;
+use super::unconfirmed::WaitingPayment;
 use crate::payments::{OnlineWallet, Result, WaitingError, WalletError, transfer_command};
-use crate::spending::plan::Signers;
+use crate::spending::pricing::{PricedPayment, Pricing, RateSource, if_short, incremental_rate, step_above};
 use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind};
 
 impl LockedWallet {
@@ -25,7 +24,7 @@ impl LockedWallet {
         // 2. Choose the fee rate.
         let mut pricing = match fee.rate {
             Some(rate) => Pricing::flat(rate, RateSource::Given),
-            None => self.urgent_pricing(fee)?,
+            None => Pricing::urgent(fee, &mut self.online.nodes)?,
         };
         let old_rate = parent.prepare_child(&mut pricing, &self.synced, &mut self.online.nodes)?;
         pricing.raise_to(step_above(old_rate, incremental_rate(&mut self.online.nodes)?));
@@ -43,7 +42,7 @@ impl LockedWallet {
             unsent_order: unsent_order.map(Order::id),
             added: added_coins(&child.payment, |coin| coin.txid == txid),
         };
-        self.compare_with_orders(Plan::new(kind, child, Signers::default(), transfer_command()))
+        self.compare_with_orders(Plan::new(kind, child, transfer_command()))
     }
 
     fn plan_child(

@@ -6,10 +6,8 @@ use std::cmp::Reverse;
 use tally_wallet_core::plan::{FeeLimit, Request, key_input, most_inputs};
 
 use super::TransferPlans;
-use crate::payments::pricing::{DEFAULT_BLOCKS, Pricing};
-use crate::payments::{OnlineWallet, Result};
-use crate::spending::plan::Signers;
-use crate::spending::{FeeRequest, LockedWallet, Plan};
+use crate::payments::{OnlineWallet, Result, transfer_command};
+use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing};
 
 /// A coin must be worth this many times its own fee. Otherwise merging could cost more than it brings.
 const LEAST_WORTH: u64 = 3;
@@ -17,7 +15,7 @@ const LEAST_WORTH: u64 = 3;
 impl LockedWallet {
     pub fn plan_merge(&mut self, fee: FeeRequest) -> Result<TransferPlans> {
         let OnlineWallet { wallet, nodes } = &mut self.online;
-        let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), nodes)?;
+        let mut pricing = Pricing::ask(fee, nodes)?;
         let rate = pricing.usual().rate;
 
         // Only confirmed coins: nodes limit chains of unconfirmed transactions.
@@ -30,7 +28,7 @@ impl LockedWallet {
         let request = Request::all_to(wallet.change_lock()?, rate, FeeLimit::NONE);
         let mut plans = Vec::new();
         for batch in coins.chunks(most_inputs(key_input())).filter(|batch| batch.len() > 1) {
-            plans.push(Plan::transfer(pricing.plan(nodes, &request, batch)?, Signers::default()));
+            plans.push(Plan::new(PlanKind::Transfer, pricing.plan(nodes, &request, batch)?, transfer_command()));
         }
         self.limit_transfers(plans, fee)
     }

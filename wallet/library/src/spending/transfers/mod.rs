@@ -12,8 +12,8 @@ mod sweep;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{saturating_sum, sum};
 
-use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan, PlanKind};
-use crate::payments::{Result, pricing};
+use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan, PlanKind, pricing};
+use crate::payments::Result;
 
 pub use sweep::{Holding, HoldingReason, SweepSource};
 

@@ -18,14 +18,13 @@ use tally_wallet_core::policies::{Condition, PolicyUseError, ways};
 use super::TransferPlans;
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialError;
-use crate::payments::pricing::{DEFAULT_BLOCKS, Pricing};
 use crate::payments::{
-    LockedState, OnlineWallet, OwnKey, POLICY_GAP, Result, SpendableCoins, SyncOptions, SyncedState, Wallet,
-    WalletError, WithheldCoins, change_policy,
+    LockedState, OnlineWallet, OwnKey, POLICY_GAP, Result, SyncOptions, SyncedState, Wallet, WalletError,
+    WithheldCoins, change_policy, transfer_command,
 };
 use crate::sources::{Nodes, NodesError, scan_far};
-use crate::spending::plan::Signers;
-use crate::spending::{FeeRequest, LockedWallet, Plan};
+use crate::spending::coins::SpendableCoins;
+use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing};
 
 /// The coins of other keys.
 #[derive(Default)]
@@ -223,7 +222,7 @@ impl LockedWallet {
     /// Coins that are not worth their fee stay.
     pub fn plan_sweep(&mut self, source: &SweepSource, fee: FeeRequest) -> Result<TransferPlans> {
         let OnlineWallet { wallet, nodes } = &mut self.online;
-        let mut pricing = Pricing::ask(fee.choice(DEFAULT_BLOCKS), nodes)?;
+        let mut pricing = Pricing::ask(fee, nodes)?;
         // Not a change address, whose coins count before they are confirmed: somebody else may know the other keys, and
         // spend the coins first.
         let to = wallet.own_lock()?;
@@ -236,11 +235,11 @@ impl LockedWallet {
             coins.sort_by_key(|coin| Reverse(coin.value));
 
             for batch in coins.chunks(most_inputs(*input_size)) {
-                let signers = Signers { keys: Some(Rc::clone(signer)), missing: None };
-                match pricing.plan(nodes, &request, batch) {
+                let plan = match pricing.plan(nodes, &request, batch) {
                     Err(error) if error.lacks_funds() => break,
-                    priced => plans.push(Plan::transfer(priced?, signers)),
-                }
+                    priced => Plan::new(PlanKind::Transfer, priced?, transfer_command()),
+                };
+                plans.push(Plan { keys: Some(Rc::clone(signer)), ..plan });
             }
         }
 

@@ -15,12 +15,12 @@ use tally_rpc::mempool::{MempoolEntry, SizeStep};
 use tally_wallet_core::ledger::{OwnedCoin, saturating_sum};
 use tally_wallet_core::plan::{self, ABSURD_RATE, FeeLimit, Parents, Payment, Request, SendAmount};
 
-use super::{Result, SyncedState, WalletError};
 use crate::events::HeldBack;
+use crate::payments::{Result, SyncedState, WalletError};
 use crate::sources::{Nodes, NodesError, unless_refused};
 
 /// The usual number of blocks within which a payment should confirm.
-pub const DEFAULT_BLOCKS: u32 = 6;
+pub(crate) const DEFAULT_BLOCKS: u32 = 6;
 pub const NEXT_BLOCK: u32 = 1;
 
 /// The wallet looks at no more relatives than a node's largest cluster has.
@@ -32,12 +32,20 @@ const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
 /// An estimate is this far above the rate to beat, which may be that of the wallet's own ancestors.
 const ESTIMATE_STEP: FeeRate = FeeRate::from_notches_per_kilobyte(100);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FeeChoice {
+/// What the owner has said about the fee. The rest is the wallet's choice.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FeeRequest {
     /// The transaction's own rate.
-    Rate(FeeRate),
-    /// The node's estimate for a confirmation within this many blocks.
-    WithinBlocks(u32),
+    pub rate: Option<FeeRate>,
+    /// Without a `rate`: the number of blocks for the node's estimate.
+    pub confirm_within: Option<u32>,
+    pub max_fee: Option<Amount>,
+}
+
+impl FeeRequest {
+    pub(super) fn limit(self) -> FeeLimit {
+        self.max_fee.map_or(FeeLimit::Usual, FeeLimit::UpTo)
+    }
 }
 
 /// The ancestors that a fee pays for, if they pay too little themselves.
@@ -89,17 +97,15 @@ pub(crate) struct PricedPayment {
 }
 
 impl Pricing {
-    /// An estimate is never below the minimum of the node's mempool. Light mode has only that minimum.
-    pub fn ask(choice: FeeChoice, nodes: &mut Nodes) -> Result<Pricing> {
-        let blocks = match choice {
-            FeeChoice::Rate(rate) => {
-                return Ok(Pricing {
-                    pays_for: PaysFor::Only(BTreeSet::new()),
-                    ..Pricing::flat(rate, RateSource::Given)
-                });
-            }
-            FeeChoice::WithinBlocks(blocks) => blocks,
+    pub fn ask(fee: FeeRequest, nodes: &mut Nodes) -> Result<Pricing> {
+        let Some(rate) = fee.rate else {
+            return Pricing::estimate(fee.confirm_within.unwrap_or(DEFAULT_BLOCKS), nodes);
         };
+        Ok(Pricing { pays_for: PaysFor::Only(BTreeSet::new()), ..Pricing::flat(rate, RateSource::Given) })
+    }
+
+    /// An estimate is never below the minimum of the node's mempool. Light mode has only that minimum.
+    pub fn estimate(blocks: u32, nodes: &mut Nodes) -> Result<Pricing> {
         let minimum = minimum_rate(nodes)?;
         if nodes.light_client().is_some() {
             return Ok(Pricing::flat(minimum, RateSource::Peers));
@@ -115,12 +121,14 @@ impl Pricing {
         Ok(Pricing { larger: estimate.larger, ..usual })
     }
 
-    /// Aims at the next block. One sender can fill that at a rate which the wallet would refuse as a mistake. Then it
-    /// aims at the block after. `choice` gets that number of blocks, and may put the owner's choice in its place.
-    pub fn urgent(choice: impl Fn(u32) -> FeeChoice, limit: FeeLimit, nodes: &mut Nodes) -> Result<Pricing> {
-        let pricing = Pricing::ask(choice(NEXT_BLOCK), nodes)?;
-        if pricing.usual().rate > ABSURD_RATE && limit == FeeLimit::Usual {
-            return Pricing::ask(choice(NEXT_BLOCK + 1), nodes);
+    /// Aims at the next block, unless the owner has chosen. One sender can fill that block at a rate which the wallet
+    /// would refuse as a mistake. Then it aims at the block after.
+    pub fn urgent(fee: FeeRequest, nodes: &mut Nodes) -> Result<Pricing> {
+        let within = |blocks| FeeRequest { confirm_within: fee.confirm_within.or(Some(blocks)), ..fee };
+
+        let pricing = Pricing::ask(within(NEXT_BLOCK), nodes)?;
+        if pricing.rate > ABSURD_RATE && fee.max_fee.is_none() {
+            return Pricing::ask(within(NEXT_BLOCK + 1), nodes);
         }
         Ok(pricing)
     }
@@ -360,7 +368,7 @@ impl Pricing {
 }
 
 /// Tries `next` if the money is not enough for what was `planned`.
-pub fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Result<T> {
+pub(super) fn if_short<T>(planned: Result<T>, next: impl FnOnce() -> Result<T>) -> Result<T> {
     match planned {
         Err(error) if error.lacks_funds() => next(),
         planned => planned,
@@ -415,7 +423,7 @@ impl Relative {
     }
 }
 
-pub fn total(parents: impl Iterator<Item = Parents>) -> Parents {
+pub(super) fn total(parents: impl Iterator<Item = Parents>) -> Parents {
     parents.fold(Parents::default(), |sum, next| Parents {
         size: sum.size.saturating_add(next.size),
         fee: saturating_sum([sum.fee, next.fee]),
@@ -441,7 +449,7 @@ impl Price {
 
         let size = payment.size.saturating_add(paid.size).saturating_add(unpaid.size);
         let rate = FeeRate::of(saturating_sum([payment.fee, paid.fee, unpaid.fee]), size);
-        let needed = Pricing::ask(FeeChoice::WithinBlocks(NEXT_BLOCK), nodes).ok()?.rate_for(size);
+        let needed = Pricing::estimate(NEXT_BLOCK, nodes).ok()?.rate_for(size);
         (rate < needed).then_some(HeldBack { rate, needed, is_by_stranger: source != RateSource::Given })
     }
 

@@ -9,15 +9,14 @@ use tally_wallet_core::ledger::{OwnedCoin, Snapshot, saturating_sum, spends, sum
 use tally_wallet_core::orders::{Answer, Fate, Order, OrderError, OrderId};
 use tally_wallet_core::plan::ToBeat;
 
-use super::lookup::lock_of;
-use super::pricing::Pricing;
-use super::{LockedState, OnlineWallet, Result, SyncedState, WaitingError, Wallet};
+use crate::payments::{LockedState, OnlineWallet, Result, SyncedState, WaitingError, Wallet, lock_of};
 use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
+use crate::spending::{Pricing, Warning};
 
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
-pub(crate) struct WaitingPayment {
+pub(super) struct WaitingPayment {
     pub txid: Txid,
     pub transaction: Transaction,
     /// `None` if the node has forgotten the payment, and only the wallet knows it.
@@ -134,7 +133,7 @@ impl WaitingPayment {
     pub fn best_output(&self, wallet: &Wallet, snapshot: &Snapshot) -> Result<OwnedCoin, WaitingError> {
         let own_coin = |(index, &Output { value, lock })| {
             let outpoint = OutPoint { txid: self.txid, index };
-            let path = wallet.chain.addresses.path_of(&lock)?;
+            let path = wallet.known_path_of(&lock)?;
             let in_mempool =
                 snapshot.coins.iter().find(|coin| coin.outpoint == outpoint).and_then(|coin| coin.spent_by);
             let spent_by = in_mempool.or_else(|| snapshot.promised.get(&outpoint).copied());
@@ -152,15 +151,9 @@ impl WaitingPayment {
     }
 }
 
-pub struct SpedUpPayment {
-    pub txid: Txid,
-    /// Whether it spends coins of this wallet or of its policies.
-    pub is_own: bool,
-}
-
-/// The unconfirmed payments that `child` spends from, directly or through other transfers within the wallet. Empty
-/// unless it is such a transfer itself.
-pub(crate) fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<SpedUpPayment>> {
+/// A warning for each unconfirmed payment that `child` spends from, directly or through other transfers within the
+/// wallet. Empty unless it is such a transfer itself.
+pub(super) fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<Warning>> {
     let OnlineWallet { wallet, nodes } = online;
     let mut waiting: BTreeSet<Txid> = synced.snapshot.waiting.iter().map(|record| record.txid).collect();
     waiting.extend(synced.review().unsent());
@@ -177,7 +170,7 @@ pub(crate) fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child:
             open.extend(inputs.iter().map(|input| input.outpoint.txid).filter(|parent| waiting.remove(parent)));
         } else if txid != child && order.is_none_or(|order| order.payments().any(|paid| paid.txid == txid)) {
             let is_own = inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)));
-            payments.push(SpedUpPayment { txid, is_own });
+            payments.push(Warning::CancelsOnlyChild { child, payment: txid, is_own });
         }
     }
     Ok(payments)

@@ -1,5 +1,7 @@
 //! The coins that a payment may spend: the wallet's own, or those of a policy, such as savings after their time lock.
 
+use std::collections::BTreeSet;
+
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::keys::{PublicKey, Signature};
 use tally_primitives::spending::SpendingPolicy;
@@ -9,8 +11,8 @@ use tally_wallet_core::ledger::{CoinError, CoinStatus, OwnedCoin, Snapshot, sum}
 use tally_wallet_core::plan::{OtherKeys, key_input};
 use tally_wallet_core::policies::{AtHand, Condition, PolicyUseError, Way, keys_of, short_text, ways};
 
-use super::partial::PartialError;
-use super::{OwnKey, Result, SyncedState, Wallet, WalletError, WithheldCoins};
+use crate::payments::partial::PartialError;
+use crate::payments::{OwnKey, Result, SyncedState, Wallet, WalletError, WithheldCoins};
 use crate::sources::Nodes;
 
 #[derive(Clone, Debug)]
@@ -23,18 +25,23 @@ pub(crate) struct Funds {
 }
 
 impl Funds {
-    pub fn of_wallet(wallet: &Wallet, snapshot: &Snapshot) -> Funds {
-        Funds { height: snapshot.height, coins: wallet.spendable(snapshot), withheld: wallet.withheld(snapshot) }
-    }
-
-    /// The coins of a policy that only the policy itself may keep from being spent. Coins of transactions that will be `replaced` count as unspent.
-    pub fn of_policy(
+    /// The wallet's own coins, or those of a policy. Coins of transactions that will be `replaced` count as unspent
+    /// under a policy.
+    pub fn find(
         wallet: &Wallet,
         synced: &SyncedState,
         nodes: &mut Nodes,
-        policy: &SpendingPolicy,
+        policy: Option<&SpendingPolicy>,
         replaced: &[Txid],
     ) -> Result<Funds> {
+        let Some(policy) = policy else {
+            let snapshot = &synced.snapshot;
+            return Ok(Funds {
+                height: snapshot.height,
+                coins: wallet.spendable(snapshot),
+                withheld: wallet.withheld(snapshot),
+            });
+        };
         let (height, found) = wallet.policy_coins(nodes, std::slice::from_ref(policy))?;
         let frozen = &wallet.file.state().frozen;
 
@@ -124,7 +131,7 @@ impl SpendableCoins {
         }
 
         let ways = if missing.is_none() { alone } else { others };
-        let Funds { height: tip, coins, mut withheld } = Funds::of_policy(wallet, synced, nodes, &policy, replaced)?;
+        let Funds { height: tip, coins, mut withheld } = Funds::find(wallet, synced, nodes, Some(&policy), replaced)?;
         let (way, open) = best_way(&policy, ways, &coins, tip.next())?;
         withheld.locked = sum(&coins).checked_sub(sum(&open)).unwrap_or_default();
 
@@ -154,10 +161,22 @@ impl SpendableCoins {
         })
     }
 
-    /// The coins that the owner named. Fails if one of them cannot be spent, and `why_not` explains it.
-    pub fn named_coins(&self, names: &[OutPoint], why_not: impl Fn(OutPoint) -> WalletError) -> Result<Vec<OwnedCoin>> {
-        let find = |name: &OutPoint| self.coins.iter().find(|coin| coin.outpoint == *name).cloned();
-        names.iter().map(|name| find(name).ok_or_else(|| why_not(*name))).collect()
+    /// The coins that the owner has named. If there are any, no other coin remains spendable.
+    pub fn take_named(&mut self, wallet: &Wallet, snapshot: &Snapshot, named: &[OutPoint]) -> Result<Vec<OwnedCoin>> {
+        let mut taken = Vec::new();
+        for &outpoint in BTreeSet::from_iter(named) {
+            match self.coins.iter().find(|coin| coin.outpoint == outpoint) {
+                Some(coin) => taken.push(coin.clone()),
+                None if self.signer.is_some() => return Err(WalletError::CoinOutsidePolicy { coin: outpoint }),
+                None => return Err(why_not_spendable(wallet, snapshot, outpoint)),
+            }
+        }
+
+        if !taken.is_empty() {
+            self.coins.clear();
+            self.withheld = WithheldCoins::default();
+        }
+        Ok(taken)
     }
 
     /// Whether the change stays under the policy.
@@ -167,7 +186,7 @@ impl SpendableCoins {
 }
 
 /// Why a coin that the owner named is not spendable.
-pub(crate) fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: OutPoint) -> WalletError {
+fn why_not_spendable(wallet: &Wallet, snapshot: &Snapshot, outpoint: OutPoint) -> WalletError {
     let Some(coin) = snapshot.coins.iter().find(|coin| coin.outpoint == outpoint) else {
         return WalletError::NoSuchCoin { coin: outpoint };
     };
