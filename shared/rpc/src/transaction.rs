@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tally_primitives::address::Address;
+use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::hash::{BlockHash, LockHash, Txid, Wtxid};
 use tally_primitives::spending::Witness;
+use tally_primitives::transaction::{Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, FeeRate};
 
 use crate::rules::Cause;
@@ -36,6 +37,42 @@ pub struct TransactionInfo {
     /// Where and when it was confirmed. Left out in a block's list, which already says so.
     #[serde(flatten)]
     pub place: Option<TransactionPlace>,
+}
+
+impl TransactionInfo {
+    /// Without its fee, its bytes and its block. `spent` is asked for the coin of each input, in their order.
+    pub fn of(
+        transaction: &Transaction,
+        prefix: &AddressPrefix,
+        mut spent: impl FnMut(&OutPoint) -> Option<Output>,
+    ) -> TransactionInfo {
+        let output = |n: u32, output: &Output| {
+            let address = Address::new(prefix.clone(), output.lock);
+            OutputInfo { value: output.value, n, lock: output.lock, address }
+        };
+        let spend = |input: &Input| {
+            let OutPoint { txid, index: vout } = input.outpoint;
+            let prevout = spent(&input.outpoint).map(|spent| output(vout, &spent));
+            InputInfo::Spend(Box::new(SpendInfo { txid, vout, witness: input.witness.clone(), prevout }))
+        };
+
+        let memo = hex::encode(&transaction.memo);
+        TransactionInfo {
+            txid: transaction.txid(),
+            hash: transaction.wtxid(),
+            version: transaction.version,
+            size: transaction.encoded_size() as u64,
+            vin: match transaction.is_coinbase() {
+                true => vec![InputInfo::Coinbase { coinbase: memo.clone() }],
+                false => transaction.inputs.iter().map(spend).collect(),
+            },
+            vout: (0..).zip(&transaction.outputs).map(|(n, paid)| output(n, paid)).collect(),
+            fee: None,
+            memo,
+            hex: None,
+            place: None,
+        }
+    }
 }
 
 /// `getlosttransaction`.

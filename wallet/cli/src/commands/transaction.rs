@@ -22,7 +22,7 @@ use tally_wallet_core::orders::Status;
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_library::payments::dates::Dates;
 use tally_wallet_library::payments::{OnlineWallet, SyncedState, WaitingError, Wallet, history};
-use tally_wallet_library::sources::{Nodes, NodesError, Scope, describe};
+use tally_wallet_library::sources::{Nodes, NodesError, Scope};
 
 use super::{Printed, look, unsent_note};
 use crate::flow::{Flow, Row, coinbase_remark};
@@ -258,7 +258,7 @@ fn describe_absent(wallet: &Wallet, synced: &SyncedState, nodes: &mut Nodes, txi
     let fee = synced.book().attempt(txid).map(|attempt| attempt.fee);
     Some(TransactionInfo {
         fee: fee.filter(|fee| *fee > Amount::ZERO),
-        ..describe(transaction, &wallet.params.address_prefix, spent)
+        ..TransactionInfo::of(transaction, &wallet.params.address_prefix, spent)
     })
 }
 

@@ -14,17 +14,16 @@ use std::time::Duration;
 use light::{LightClient, LightError, and};
 use serde_json::{Value, json};
 use tally_present::twins::explain_spelling;
-use tally_primitives::address::{Address, AddressPrefix};
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
-use tally_primitives::transaction::{Input, MAX_ENCODED_SIZE, OutPoint, Output, Transaction};
+use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
-use tally_rpc::transaction::{InputInfo, OutputInfo, SpendInfo, TransactionInfo};
+use tally_rpc::transaction::TransactionInfo;
 use tally_wallet_core::keys::KeysError;
 
 use crate::events::{Disagreement, EventSink, SourceEvent};
@@ -255,39 +254,6 @@ impl Nodes {
             Nodes::Rpc(nodes) => nodes.ask(&|node| node.call("getrawtransaction", vec![json!(txid), json!(2)])),
             Nodes::Light(client) => client.describe(txid).ok_or_else(|| LightError::NeedsNode.into()),
         }
-    }
-}
-
-/// An unconfirmed transaction as a node would describe it, without its fee. `spent` finds the coins that it spends.
-pub fn describe(
-    transaction: &Transaction,
-    prefix: &AddressPrefix,
-    mut spent: impl FnMut(&OutPoint) -> Option<Output>,
-) -> TransactionInfo {
-    let output = |n: u32, output: &Output| {
-        let address = Address::new(prefix.clone(), output.lock);
-        OutputInfo { value: output.value, n, lock: output.lock, address }
-    };
-    let spend = |input: &Input| {
-        let (txid, vout) = (input.outpoint.txid, input.outpoint.index);
-        let prevout = spent(&input.outpoint).map(|spent| output(vout, &spent));
-        InputInfo::Spend(Box::new(SpendInfo { txid, vout, witness: input.witness.clone(), prevout }))
-    };
-    let memo = hex::encode(&transaction.memo);
-    TransactionInfo {
-        txid: transaction.txid(),
-        hash: transaction.wtxid(),
-        version: transaction.version,
-        size: transaction.encoded_size() as u64,
-        vin: match transaction.is_coinbase() {
-            true => vec![InputInfo::Coinbase { coinbase: memo.clone() }],
-            false => transaction.inputs.iter().map(spend).collect(),
-        },
-        vout: (0..).zip(&transaction.outputs).map(|(n, paid)| output(n, paid)).collect(),
-        fee: None,
-        memo,
-        hex: None,
-        place: None,
     }
 }
 

@@ -17,7 +17,7 @@ use tally_wallet_core::policies::UnixTime;
 
 use super::LightError;
 use super::chain::HeaderChain;
-use crate::sources::{Parents, Relatives, describe};
+use crate::sources::{Parents, Relatives};
 
 /// The evidence for a transaction that a peer has only announced.
 const CLAIMED: u8 = 0;
@@ -279,7 +279,7 @@ impl Transactions {
             time: known.time,
             blocktime: known.time,
         });
-        let described = describe(&known.transaction, prefix, |coin| self.output(coin).map(|(spent, _)| *spent));
+        let described = TransactionInfo::of(&known.transaction, prefix, |coin| self.output(coin).map(|(spent, _)| *spent));
         Some(TransactionInfo { fee: self.fee_of(txid), place, ..described })
     }
 
