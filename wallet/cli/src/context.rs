@@ -70,7 +70,7 @@ pub enum ContextError {
     Unreadable(#[from] UnreadableFile),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Context {
     pub wallet: PathBuf,
     /// See [`wallet_named`].
@@ -207,21 +207,16 @@ impl Context {
         };
         // Its peers must not see this machine either.
         config.proxy = config.proxy.or_else(|| self.config.proxy.clone());
-        let passphrase = self.passphrase.clone();
-        let Context { json, is_background, .. } = *self;
         let mut other = Context {
             wallet: wallet.to_owned(),
             is_named: true,
             name: if is_same { self.name.clone() } else { Some(wallet.to_owned()) },
-            passphrase,
-            notices: self.notices.clone(),
-            json,
-            is_background,
             note_on_opening: None,
             node: None,
             has_typed_urls: is_same && self.has_typed_urls,
             network,
             config,
+            ..self.clone()
         };
 
         // `--node` holds for all wallets of its testnet.
@@ -408,8 +403,10 @@ impl Context {
         }
         if !self.config.light.is_empty() {
             let Config { light, seed, proxy, .. } = self.config.clone();
-            let client = LightClient::new(light, &seed, proxy, params.clone(), self.wallet.clone(), self.events());
-            return Ok(Nodes::Light(Box::new(client.with_seed_advice(": name one with --seed HOST:PORT"))));
+            let advice = ": name one with --seed HOST:PORT";
+            let wallet = self.wallet.clone();
+            let client = LightClient::new(light, &seed, advice, proxy, params.clone(), wallet, self.events());
+            return Ok(Nodes::Light(Box::new(client)));
         }
 
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
@@ -747,7 +744,7 @@ impl Config {
             Some(relative) => relative.to_string_lossy().into_owned(),
             None => name,
         });
-        for path in config.paths() {
+        for path in config.path_settings().flatten() {
             if let Some(relative) = below(path) {
                 *path = relative;
             }
@@ -765,13 +762,9 @@ impl Config {
     }
 
     fn make_absolute(&mut self, directory: &Path) {
-        for path in self.paths() {
+        for path in self.path_settings().flatten() {
             *path = directory.join(expand(path));
         }
-    }
-
-    fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
-        self.path_settings().flatten()
     }
 
     fn path_settings(&mut self) -> impl Iterator<Item = &mut Option<PathBuf>> {

@@ -311,12 +311,10 @@ impl EventPrinter {
 
 fn source_text(event: SourceEvent) -> String {
     match event {
-        SourceEvent::Behind { tip, highest } => {
-            let behind = BlindSpot::Behind { tip, highest };
+        SourceEvent::ShorterChain(behind @ BlindSpot::Behind { .. }) => {
             format!("{behind}. Until the node has caught up, transactions and coins are missing here")
         }
-        SourceEvent::OtherBranch { tip, highest } => {
-            let branch = BlindSpot::OtherBranch { tip, highest };
+        SourceEvent::ShorterChain(branch) => {
             format!("{branch}. The wallet shows the transactions and coins of the node's branch")
         }
         SourceEvent::HistoryMissing { until } => format!(

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use tally_wallet_library::payments::few;
 use zeroize::Zeroizing;
 
@@ -21,12 +21,13 @@ pub const AFTER_POLICY: &str = "Note: it contains no key of this wallet.";
 const MAX_NAMED: usize = 3;
 
 /// A recovery phrase alone, or from the output of `create` or `words`.
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct SavedPhrase {
     pub words: Zeroizing<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub extension: Option<Zeroizing<String>>,
     /// `create` only says that there is one.
-    #[serde(default)]
+    #[serde(default, skip_serializing)]
     pub needs_extension: bool,
 }
 

@@ -245,15 +245,8 @@ pub enum ChannelEvent {
 /// A reason to doubt what nodes or peers have answered.
 #[derive(Debug)]
 pub enum SourceEvent {
-    Behind {
-        tip: Height,
-        highest: Height,
-    },
-    /// The node has other blocks than the wallet has seen, and fewer.
-    OtherBranch {
-        tip: Height,
-        highest: Height,
-    },
+    /// The node is far below the highest tip that the wallet has seen, on that branch or on another.
+    ShorterChain(BlindSpot),
     /// The node began with a snapshot, and lacks the transactions up to this block.
     HistoryMissing {
         until: Height,
@@ -343,32 +336,16 @@ pub enum ProgressEvent {
     },
 }
 
-impl From<PaymentEvent> for WalletEvent {
-    fn from(event: PaymentEvent) -> WalletEvent {
-        WalletEvent::Payment(event)
-    }
+/// Lets [`EventSink::emit`] take the events of each group.
+macro_rules! from_groups {
+    ($($variant:ident($group:ty)),+) => {$(
+        impl From<$group> for WalletEvent {
+            fn from(event: $group) -> WalletEvent {
+                WalletEvent::$variant(event)
+            }
+        }
+    )+};
 }
 
-impl From<ChannelEvent> for WalletEvent {
-    fn from(event: ChannelEvent) -> WalletEvent {
-        WalletEvent::Channel(event)
-    }
-}
-
-impl From<SourceEvent> for WalletEvent {
-    fn from(event: SourceEvent) -> WalletEvent {
-        WalletEvent::Source(event)
-    }
-}
-
-impl From<FileEvent> for WalletEvent {
-    fn from(event: FileEvent) -> WalletEvent {
-        WalletEvent::File(event)
-    }
-}
-
-impl From<ProgressEvent> for WalletEvent {
-    fn from(event: ProgressEvent) -> WalletEvent {
-        WalletEvent::Progress(event)
-    }
-}
+from_groups!(Payment(PaymentEvent), Channel(ChannelEvent), Source(SourceEvent));
+from_groups!(File(FileEvent), Progress(ProgressEvent));

@@ -20,7 +20,7 @@ use super::{Printed, addresses};
 use crate::advice::CONTRACT_COMMANDS;
 use crate::event_printer::print_events;
 use crate::options::GapOption;
-use crate::saved_output::{BEFORE_EXTENSION, BEFORE_PHRASE, NEEDS_EXTENSION};
+use crate::saved_output::{BEFORE_EXTENSION, BEFORE_PHRASE, NEEDS_EXTENSION, SavedPhrase};
 use crate::{Context, Result, command_for, prompt};
 
 #[derive(Debug, Args)]
@@ -100,14 +100,12 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let address = wallet.current_address()?;
     let (file, network) = (&wallet.file.path, &wallet.params.name);
     let begin = format!("Created {} for {network}", file.display());
+    let made = Made { file, network, words: None, needs_extension: false, address, synced: None, rests: Vec::new() };
+    let address = &made.address;
     let Some(backup) = wallet.file.keys.backup() else {
         let text =
             format!("{begin}, to watch only: it shows everything and can sign nothing.\nThe next address: {address}");
-        return Ok(Printed::new(
-            context,
-            &Made { file, network, words: None, needs_extension: false, address, synced: None, rests: Vec::new() },
-            text,
-        ));
+        return Ok(Printed::new(context, &made, text));
     };
     let extension = match backup.extension.is_empty() {
         true => String::new(),
@@ -125,8 +123,7 @@ pub(crate) fn create(context: &Context, options: &Create) -> Result<Printed> {
     let text = format!("{begin}.\n\n{warning}\n\n{rest}");
     let terminal_text = format!("{begin}.\n\n{}\n\n{rest}", warning.replace('\n', " "));
 
-    let needs_extension = !backup.extension.is_empty();
-    let made = Made { file, network, words: Some(words), needs_extension, address, synced: None, rests: Vec::new() };
+    let made = Made { words: Some(words), needs_extension: !backup.extension.is_empty(), ..made };
     Ok(Printed { has_secret: true, ..Printed::new(context, &made, text).on_terminal(terminal_text) })
 }
 
@@ -216,14 +213,6 @@ pub struct PassphraseArgs {
     pub remove: bool,
 }
 
-#[derive(Serialize)]
-struct ShownWords {
-    words: Zeroizing<String>,
-    /// Without it the words lead to another wallet.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    extension: Option<Zeroizing<String>>,
-}
-
 pub(crate) fn show_words(context: &Context, options: &WordsArgs) -> Result<Printed> {
     let file = context.open_file()?;
     let Backup { words, extension } = file.keys.backup().ok_or(KeysError::WatchOnly)?;
@@ -238,7 +227,8 @@ pub(crate) fn show_words(context: &Context, options: &WordsArgs) -> Result<Print
 
     // A line break for the terminal would change the passphrase.
     let is_data = context.json || extension.is_some();
-    Ok(Printed { is_data, has_secret: true, ..Printed::new(context, &ShownWords { words, extension }, text) })
+    let saved = SavedPhrase { words, extension, needs_extension: false };
+    Ok(Printed { is_data, has_secret: true, ..Printed::new(context, &saved, text) })
 }
 
 #[derive(Serialize)]

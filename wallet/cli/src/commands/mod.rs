@@ -53,7 +53,7 @@ fn sent_in(transactions: impl IntoIterator<Item = Txid>) -> Option<String> {
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Printed {
     text: String,
     /// JSON, CSV and scripts are the same on a terminal.
@@ -93,17 +93,7 @@ impl Printed {
     }
 
     pub(super) fn plain(text: String) -> Printed {
-        Printed {
-            text,
-            is_data: true,
-            terminal_text: None,
-            unconfirmed: None,
-            done: None,
-            doubt: None,
-            reported: None,
-            has_early_report: false,
-            has_secret: false,
-        }
+        Printed { text, is_data: true, ..Printed::default() }
     }
 
     fn on_terminal(self, text: String) -> Printed {

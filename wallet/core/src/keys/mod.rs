@@ -152,10 +152,6 @@ impl Addresses {
         self.locks[path.keychain].get(usize::try_from(path.index).ok()?).copied()
     }
 
-    pub fn count(&self) -> usize {
-        self.paths.len()
-    }
-
     /// Derives the lock at `path`, and all before it.
     pub fn lock(&mut self, path: KeyPath) -> Result<LockHash, KeysError> {
         let row = &mut self.locks[path.keychain];

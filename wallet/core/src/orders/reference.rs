@@ -5,8 +5,8 @@
 use core::fmt;
 use core::str::FromStr;
 
-use serde::{Deserialize, Serialize};
 use tally_primitives::hash::Txid;
+use tally_primitives::serde_as_text;
 
 use super::{Book, Order, OrderId};
 
@@ -21,8 +21,7 @@ use super::{Book, Order, OrderId};
 /// assert!(!advised.means("7-0c51".parse()?));
 /// # Ok::<(), &str>(())
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OrderRef {
     id: OrderId,
     /// `None` for a bare number.
@@ -89,16 +88,4 @@ impl FromStr for OrderRef {
     }
 }
 
-impl TryFrom<String> for OrderRef {
-    type Error = &'static str;
-
-    fn try_from(text: String) -> Result<OrderRef, Self::Error> {
-        text.parse()
-    }
-}
-
-impl From<OrderRef> for String {
-    fn from(order: OrderRef) -> String {
-        order.to_string()
-    }
-}
+serde_as_text!(OrderRef);

@@ -124,9 +124,23 @@ impl Closed {
         self.envelope.encryption.is_some()
     }
 
+    /// Tries the passphrase in all its spellings.
     pub fn open(self, passphrase: Option<&Passphrase>) -> Result<WalletFile, FileError> {
-        let (key, contents) = self.envelope.unseal(&self.path, passphrase)?;
-        Ok(WalletFile::new(self.path, self.envelope, key, contents))
+        let Closed { path, envelope } = self;
+        let Some(encryption) = &envelope.encryption else {
+            let contents = envelope.open(&path, None)?;
+            return Ok(WalletFile::new(path, envelope, None, contents));
+        };
+
+        let Some(passphrase) = passphrase else { return Err(FileError::PassphraseNeeded { path }) };
+        for spelling in [&passphrase.text].into_iter().chain(&passphrase.earlier) {
+            let key = FileKey::derive(encryption.cost, encryption.salt, spelling)?;
+            match envelope.open(&path, Some(&key)) {
+                Err(FileError::WrongPassphrase { .. }) => {}
+                contents => return Ok(WalletFile::new(path, envelope, Some(key), contents?)),
+            }
+        }
+        Err(FileError::WrongPassphrase { path })
     }
 }
 
@@ -491,24 +505,6 @@ impl Envelope {
         envelope.contents = contents;
         envelope.checksum = envelope.compute_checksum();
         Ok(envelope)
-    }
-
-    /// Tries the passphrase in all its spellings. Returns the key and the contents.
-    pub fn unseal(
-        &self,
-        path: &Path,
-        passphrase: Option<&Passphrase>,
-    ) -> Result<(Option<FileKey>, Contents), FileError> {
-        let Some(encryption) = &self.encryption else { return Ok((None, self.open(path, None)?)) };
-        let passphrase = passphrase.ok_or_else(|| FileError::PassphraseNeeded { path: path.to_owned() })?;
-        for spelling in [&passphrase.text].into_iter().chain(&passphrase.earlier) {
-            let key = FileKey::derive(encryption.cost, encryption.salt, spelling)?;
-            match self.open(path, Some(&key)) {
-                Err(FileError::WrongPassphrase { .. }) => {}
-                contents => return Ok((Some(key), contents?)),
-            }
-        }
-        Err(FileError::WrongPassphrase { path: path.to_owned() })
     }
 
     pub fn open(&self, path: &Path, key: Option<&FileKey>) -> Result<Contents, FileError> {

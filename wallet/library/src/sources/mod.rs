@@ -91,11 +91,6 @@ impl NodesError {
         )
     }
 
-    /// Whether a transaction may be on its way all the same.
-    pub fn is_unanswered(&self) -> bool {
-        matches!(self, NodesError::Unanswered { .. })
-    }
-
     /// Whether light mode cannot answer this question at all.
     pub fn needs_node(&self) -> bool {
         matches!(self, NodesError::Light(LightError::NeedsNode))

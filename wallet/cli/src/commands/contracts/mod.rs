@@ -189,15 +189,18 @@ fn is_owners(context: &Context, path: &Path, owner: Owner) -> Result<bool> {
 /// The owner is reminded of a problem this often.
 const REMINDER: Duration = Duration::from_secs(600);
 
-/// Takes steps until the contract is over, with a pause after each (`--every`). What was said the last time is not said again, except problems.
+/// Takes steps until the contract is over, with a pause of `every` seconds after each. Without that, it takes one step.
+/// What was said the last time is not said again, except problems.
 ///
 /// Coins are lost if this ends too early. So a failing disk or node never ends it, and the contract stays open: it may know something that the
 /// disk refused to take. Only mistakes that no retry can fix end it, and only until a first look has succeeded.
 fn until_over<C: Contract>(
     notices: &Notices,
-    pause: Duration,
+    every: Option<u64>,
     mut open: impl FnMut() -> Result<C>,
 ) -> Result<C::Shown> {
+    let Some(pause) = every.map(Duration::from_secs) else { return open()?.take_step() };
+
     let mut contract: Option<C> = None;
     let (mut known, mut has_succeeded, mut reminded) = (Vec::new(), false, Instant::now());
     loop {

@@ -34,6 +34,13 @@ pub enum Role {
     Responder,
 }
 
+impl Role {
+    /// Orders what belongs to the initiator and to the responder so that this side's comes first, or back again.
+    pub fn own_first<T>(self, [first, second]: [T; 2]) -> [T; 2] {
+        if self == Role::Initiator { [first, second] } else { [second, first] }
+    }
+}
+
 /// One of the two payments, as the initiator proposes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
@@ -129,20 +136,13 @@ impl ContractState for SwapState {
 impl SwapState {
     /// This side's payment and the partner's.
     pub fn sides(&self) -> [&Proposal; 2] {
-        match self.role {
-            Role::Initiator => [&self.offer.first, &self.offer.second],
-            Role::Responder => [&self.offer.second, &self.offer.first],
-        }
+        self.role.own_first([&self.offer.first, &self.offer.second])
     }
 
     /// The policies of this side's payment and the partner's.
     pub fn policies(&self) -> Result<[SpendingPolicy; 2], ContractError> {
         let acceptance = self.acceptance.as_ref().ok_or(ContractError::NotAccepted)?;
-        let (first, second) = (acceptance.first_policy(), acceptance.second_policy());
-        Ok(match self.role {
-            Role::Initiator => [first, second],
-            Role::Responder => [second, first],
-        })
+        Ok(self.role.own_first([acceptance.first_policy(), acceptance.second_policy()]))
     }
 
     /// What identifies the wallet that pays, and the one that receives.
@@ -365,10 +365,7 @@ fn depth(state: &SwapState, view: &ContractView, with_secret: bool) -> u32 {
 
 /// Whether the time locks leave enough time for a swap that begins now.
 fn may_begin(state: &SwapState, give: &Chain, get: &Chain) -> bool {
-    let (first, second) = match state.role {
-        Role::Initiator => (give, get),
-        Role::Responder => (get, give),
-    };
+    let [first, second] = state.role.own_first([give, get]);
     check_time(&state.offer, first, second).is_ok()
 }
 

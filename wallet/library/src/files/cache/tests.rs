@@ -141,7 +141,7 @@ fn caches_of_earlier_versions_are_read() {
         Process::start(&home).receive(1..2);
 
         let next = Process::start(&home);
-        assert_eq!((stored_coins(&home), next.addresses.count()), (2, 1));
+        assert_eq!((stored_coins(&home), next.addresses.locks().receive.len()), (2, 1));
         assert_eq!(next.cache.details(&Txid::ZERO), (count > 1).then_some(&details));
         assert_eq!(next.ledger.reorganised.len(), usize::from(count > 2));
     }

@@ -23,14 +23,8 @@ pub fn find_rewards(wallet: &Wallet, nodes: &mut Nodes, snapshot: &Snapshot) -> 
         None => looks_like_reward(&wallet.params, record),
     };
 
-    wallet
-        .chain
-        .ledger
-        .records()
-        .filter(|record| may_be_reward(record))
-        .filter(is_reward)
-        .map(|record| record.txid)
-        .collect()
+    let candidates = wallet.ledger().records().filter(|record| may_be_reward(record));
+    candidates.filter(is_reward).map(|record| record.txid).collect()
 }
 
 /// The amounts are enough to tell, because nodes do not relay payments without a fee.

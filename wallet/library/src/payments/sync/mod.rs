@@ -13,7 +13,7 @@ mod update;
 
 use std::time::Duration;
 
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{ChangeSet, Snapshot};
 use tally_wallet_core::orders::Terms;
 use tally_wallet_core::orders::safeguards::BlindSpot;
@@ -233,23 +233,17 @@ fn reserve_expected(synced: &mut SyncedState) {
 
 /// A wait syncs many times, and reports a node that stays behind only once.
 fn scan_and_report_lag(wallet: &mut Wallet, nodes: &mut Nodes, excerpt_for: Option<Amount>) -> Result<Snapshot> {
-    let lag = |wallet: &Wallet| wallet.chain.tips.shorter_chain().and_then(event_if_far_below);
+    let lag = |wallet: &Wallet| wallet.chain.tips.shorter_chain().filter(|spot| is_far_below(spot)).cloned();
     let was_reported = lag(wallet).is_some();
 
-    let snapshot = wallet.scan(nodes, wallet.file.state().rows, excerpt_for)?;
-    if !was_reported && let Some(event) = lag(wallet) {
-        wallet.events.emit(event);
+    let snapshot = wallet.scan(nodes, excerpt_for)?;
+    if !was_reported && let Some(spot) = lag(wallet) {
+        wallet.events.emit(SourceEvent::ShorterChain(spot));
     }
     Ok(snapshot)
 }
 
-fn event_if_far_below(spot: &BlindSpot) -> Option<SourceEvent> {
-    let is_far = |tip: Height, highest| tip.saturating_add(USUAL_LAG) < highest;
-    match *spot {
-        BlindSpot::Behind { tip, highest } if is_far(tip, highest) => Some(SourceEvent::Behind { tip, highest }),
-        BlindSpot::OtherBranch { tip, highest } if is_far(tip, highest) => {
-            Some(SourceEvent::OtherBranch { tip, highest })
-        }
-        _ => None,
-    }
+fn is_far_below(spot: &BlindSpot) -> bool {
+    let (BlindSpot::Behind { tip, highest } | BlindSpot::OtherBranch { tip, highest }) = *spot else { return false };
+    tip.saturating_add(USUAL_LAG) < highest
 }

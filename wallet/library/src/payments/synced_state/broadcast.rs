@@ -365,7 +365,7 @@ impl LockedState {
         let txid = sending.txid;
         let answer = match &sent {
             Ok(()) => Answer::Accepted,
-            Err(error) if error.is_unanswered() => Answer::Missing,
+            Err(NodesError::Unanswered { .. }) => Answer::Missing,
             Err(_) => Answer::Refused,
         };
         let original = (answer == Answer::Refused).then(|| self.review().confirmed_original(txid)).flatten();

@@ -9,7 +9,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::keys::{Account, CoinType, Keychain};
-use tally_wallet_core::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Rows, Snapshot};
+use tally_wallet_core::ledger::{ChangeSet, Label, Ledger, OwnedCoin, Snapshot};
 use tally_wallet_core::orders::Receipt;
 
 use super::chain_data::{ChainData, ExcerptQuery};
@@ -103,18 +103,14 @@ impl Wallet {
         Ok(lock)
     }
 
-    /// Asks the nodes for the transactions and coins of the addresses that `keychains` reach. With `excerpt_for`, it
-    /// fetches only enough coins for that amount, if possible.
-    pub(super) fn scan(&mut self, nodes: &mut Nodes, keychains: Rows, excerpt_for: Option<Amount>) -> Result<Snapshot> {
+    /// Asks the nodes for the transactions and coins of the wallet's addresses. With `excerpt_for`, it fetches only
+    /// enough coins for that amount, if possible.
+    pub(super) fn scan(&mut self, nodes: &mut Nodes, excerpt_for: Option<Amount>) -> Result<Snapshot> {
         let state = self.file.state();
+        let keychains = state.rows;
         let needs_all_history = state.first_gap.is_some() || self.chain.has_outlived(&state.book);
         if let Some(amount) = excerpt_for.filter(|_| !needs_all_history) {
-            let query = ExcerptQuery {
-                amount,
-                keychains,
-                state: self.file.state(),
-                coinbase_maturity: self.params.coinbase_maturity,
-            };
+            let query = ExcerptQuery { amount, keychains, state, coinbase_maturity: self.params.coinbase_maturity };
             if let Some(snapshot) = self.chain.scan_excerpt(nodes, &query)? {
                 return Ok(snapshot);
             }
@@ -129,7 +125,7 @@ impl Wallet {
 
     /// Repeats the scan within a command.
     pub(super) fn scan_again(&mut self, nodes: &mut Nodes) -> Result<Snapshot> {
-        self.scan(nodes, self.file.state().rows, self.chain.excerpt_for())
+        self.scan(nodes, self.chain.excerpt_for())
     }
 
     pub fn ledger(&self) -> &Ledger {

@@ -55,7 +55,7 @@ pub struct Ways {
     pub proxy: Option<ProxyAddress>,
     /// Public nodes as `host:port`, which are asked for peers without an address.
     pub seeds: Vec<String>,
-    /// See [`LightClient::with_seed_advice`].
+    /// The end of the error about a peer that cannot be found without a seed: how the user names one.
     pub seed_advice: &'static str,
 }
 
@@ -418,6 +418,7 @@ impl LightClient {
     pub fn new(
         addresses: Vec<PeerAddress>,
         seeds: &[PeerAddress],
+        seed_advice: &'static str,
         proxy: Option<ProxyAddress>,
         params: Params,
         wallet: PathBuf,
@@ -426,7 +427,7 @@ impl LightClient {
         let public = seeds.iter().chain(&addresses).filter(|peer| peer.identity_alone().is_none());
         let usual = params.seeds.iter().map(|seed| with_default_port(seed, params.peer_port));
         let seeds = public.map(|peer| peer.host_and_port(params.peer_port)).chain(usual).collect();
-        let ways = Ways { proxy, seeds, seed_advice: "" };
+        let ways = Ways { proxy, seeds, seed_advice };
         let (links, question, deadline) = (addresses.iter().map(|_| None).collect(), Vec::new(), Instant::now());
         let calls = Calls {
             addresses,
@@ -441,12 +442,6 @@ impl LightClient {
             events,
         };
         LightClient { wallet, peers: Vec::new(), calls, known: None }
-    }
-
-    /// Sets the end of the error about a peer that cannot be found without a seed: how the user names one.
-    pub fn with_seed_advice(mut self, advice: &'static str) -> LightClient {
-        self.calls.ways.seed_advice = advice;
-        self
     }
 
     pub fn peer_count(&self) -> usize {

@@ -279,7 +279,8 @@ impl Transactions {
             time: known.time,
             blocktime: known.time,
         });
-        let described = TransactionInfo::of(&known.transaction, prefix, |coin| self.output(coin).map(|(spent, _)| *spent));
+        let described =
+            TransactionInfo::of(&known.transaction, prefix, |coin| self.output(coin).map(|(spent, _)| *spent));
         Some(TransactionInfo { fee: self.fee_of(txid), place, ..described })
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::Duration;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::{OutPoint, Transaction};
@@ -36,14 +35,10 @@ pub(super) struct Channel<'a> {
 
 /// `wallet channel close` and `wallet channel refund`. Both lose money if they come too late, so `--every` tries again until they succeed.
 pub(super) fn end(context: &Context, options: &EndChannel, side: Side) -> Result<ShownChannel> {
-    let open = || {
+    until_over(&context.notices, options.every, || {
         let channel = Channel::open(context, &options.state, Some(side))?;
         Ok(Channel { wish: Wish::End, is_patient: options.every.is_some(), ..channel })
-    };
-    match options.every {
-        Some(seconds) => until_over(&context.notices, Duration::from_secs(seconds), open),
-        None => open()?.take_step(),
-    }
+    })
 }
 
 impl<'a> Channel<'a> {
@@ -265,10 +260,7 @@ impl Contract for Channel<'_> {
                 self.shown("opening", view.tip, None)
             }
             ChannelStep::Close { over } => self.close(over, view),
-            ChannelStep::SpeedUp => {
-                self.speed_up(view)?;
-                self.ending(view)
-            }
+            ChannelStep::SpeedUp => self.speed_up(view),
             ChannelStep::Refund => self.take_back(view),
             ChannelStep::Wait(ChannelWait::Opening) => self.shown("opening", view.tip, None),
             ChannelStep::Wait(ChannelWait::Open) => self.shown("open", view.tip, None),
@@ -328,10 +320,7 @@ impl Channel<'_> {
                 self.shown("closing", view.tip, Some(last.txid()))
             }
             // Nodes keep what they have, so that must be confirmed in time.
-            Err(_) if over.is_some() => {
-                self.speed_up(view)?;
-                self.ending(view)
-            }
+            Err(_) if over.is_some() => self.speed_up(view),
             Err(NodesError::Refused { source, .. }) if source.code == VERIFY_ERROR => {
                 Err(ContractError::CoinGone.into())
             }
@@ -344,12 +333,12 @@ impl Channel<'_> {
     }
 
     /// The last transaction is unconfirmed, and its fee may be too low by now.
-    pub fn speed_up(&mut self, view: &ContractView) -> Result<()> {
+    pub fn speed_up(&mut self, view: &ContractView) -> Result<ShownChannel> {
         if let Some((last, _)) = self.file.state.end(view) {
             let Terms { payout, refund_height, .. } = self.file.state.channel.terms;
             self.wallet.online()?.add_child(last, payout, refund_height, view.tip);
         }
-        Ok(())
+        self.ending(view)
     }
 
     /// Sends the payer's last transaction, or replaces it by one with a higher fee.

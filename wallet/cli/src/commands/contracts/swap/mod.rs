@@ -300,11 +300,8 @@ fn terms(state: &SwapState, [give, get]: [&OnlineWallet; 2]) -> String {
 /// How this side could lose money even if everybody keeps to the terms.
 fn risks(offer: &Offer, role: Role, [give, get]: &mut [OnlineWallet; 2]) -> Result<Vec<String>> {
     let contracts = Acceptance { offer: offer.clone(), first_key: NO_KEY, second_key: NO_KEY };
-    let (first, second) = ((&offer.first, contracts.first_policy()), (&offer.second, contracts.second_policy()));
-    let ((own, own_policy), (partners, partners_policy)) = match role {
-        Role::Initiator => (first, second),
-        Role::Responder => (second, first),
-    };
+    let [own, partners] = role.own_first([&offer.first, &offer.second]);
+    let [own_policy, partners_policy] = role.own_first([contracts.first_policy(), contracts.second_policy()]);
     let tip = give.height()?;
     let mut risks = Vec::new();
     risks.extend(give.long_lock(own.amount, own.refund_height, tip));

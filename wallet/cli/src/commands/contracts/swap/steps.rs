@@ -1,7 +1,5 @@
 //! `wallet swap next`: looks at both networks, takes the next step, and describes it.
 
-use std::time::Duration;
-
 use serde::Serialize;
 use tally_present::human::counted;
 use tally_primitives::hash::Txid;
@@ -225,10 +223,7 @@ pub(super) struct Swap<'a> {
 }
 
 pub(super) fn next(context: &Context, options: &NextSwap) -> Result<SwapProgress> {
-    match options.every {
-        None => Swap::open(context, options)?.take_step(),
-        Some(seconds) => until_over(&context.notices, Duration::from_secs(seconds), || Swap::open(context, options)),
-    }
+    until_over(&context.notices, options.every, || Swap::open(context, options))
 }
 
 impl<'a> Swap<'a> {
