@@ -8,6 +8,7 @@ use tally_primitives::hash::Txid;
 use tally_wallet_core::orders::OrderRef;
 use tally_wallet_library::events::Advice;
 use tally_wallet_library::payments::ContractCommands;
+use tally_wallet_library::spending::Remedy;
 
 /// Wallet files store these texts.
 pub(super) const CONTRACT_COMMANDS: ContractCommands =
@@ -39,6 +40,13 @@ pub(super) enum ShownTxid {
 }
 
 impl AdvisedCommand {
+    pub fn of_remedy(remedy: Remedy, shown: fn(Txid) -> ShownTxid, needs_rate: bool) -> AdvisedCommand {
+        match remedy {
+            Remedy::Bump { txid, from_payment } => AdvisedCommand::Bump { txid: shown(txid), needs_rate, from_payment },
+            Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(shown(txid)),
+        }
+    }
+
     /// `wallet` is how a command for the wallet begins, such as `wallet --wallet bob`.
     pub fn line(self, wallet: &str) -> String {
         match self {

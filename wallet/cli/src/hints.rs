@@ -19,7 +19,6 @@ use tally_wallet_library::payments::partial::PartialError;
 use tally_wallet_library::payments::{NextStep, WaitingError, WalletError, WithheldCoins};
 use tally_wallet_library::sources::NodesError;
 use tally_wallet_library::sources::light::LightError;
-use tally_wallet_library::spending::Remedy;
 
 use super::advice::AdvisedCommand::{self, Abandon, Cancel, Retry, RetryAndWait, RetryAnyway, Transaction};
 use super::advice::ShownTxid;
@@ -99,12 +98,7 @@ impl ProgramError {
                 format!("{} cancels the new payment", quoted(Cancel(ShownTxid::Whole(*new))))
             }
             ProgramError::NoFreeOutput { instead: Some(remedy), .. } => {
-                let command = match *remedy {
-                    Remedy::Bump { txid, from_payment } => {
-                        AdvisedCommand::Bump { txid: ShownTxid::Whole(txid), needs_rate: false, from_payment }
-                    }
-                    Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Whole(txid)),
-                };
+                let command = AdvisedCommand::of_remedy(*remedy, ShownTxid::Whole, false);
                 format!("to pay more, run {}", quoted(command))
             }
             ProgramError::NoFreeOutput { source: WaitingError::SpentByUnsent { .. }, .. } => {

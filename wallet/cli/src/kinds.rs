@@ -1,7 +1,7 @@
 //! The kinds of errors that `wallet` and `show` report to programs. The kind alone gives the exit code.
 //!
-//! Two errors have different kinds if a caller acts differently on them. No `match` that chooses a kind has a
-//! catch-all, so a new error needs a decision.
+//! Two errors have different kinds if a caller acts differently on them. There is no kind for all the rest, so a new
+//! family of errors needs a decision here.
 
 use std::io::{self, ErrorKind};
 use std::process::ExitCode;
@@ -177,12 +177,7 @@ impl ProgramError {
             Self::Prompt(PromptError::Different | PromptError::Empty { .. }) => Kind::WrongPassphrase,
             Self::Prompt(PromptError::NotUtf8(_) | PromptError::Cut | PromptError::Io(_)) => Kind::Io,
             Self::Words(WordsError::NoRandomness { .. }) => Kind::System,
-            Self::Words(
-                WordsError::Count { .. }
-                | WordsError::Unknown { .. }
-                | WordsError::Misspelt { .. }
-                | WordsError::Checksum,
-            ) => Kind::InvalidPhrase,
+            Self::Words(_) => Kind::InvalidPhrase,
             Self::Address(_) | Self::NotOurs { .. } => Kind::InvalidAddress,
             Self::Name { .. } | Self::UnknownName { .. } | Self::NoNames { .. } => Kind::InvalidName,
             Self::Message(MessageError::OtherAddress { .. } | MessageError::Wrong { .. })
@@ -226,12 +221,7 @@ impl ProgramError {
 }
 
 pub(crate) fn of_wait(error: &WaitError) -> Kind {
-    match error {
-        WaitError::Lost(_) => Kind::PaymentLost,
-        WaitError::TimedOut { .. } | WaitError::OrderGone | WaitError::Unknown(_) | WaitError::Interrupted => {
-            Kind::NotConfirmed
-        }
-    }
+    if let WaitError::Lost(_) = error { Kind::PaymentLost } else { Kind::NotConfirmed }
 }
 
 fn of_named_file(error: &io::Error) -> Kind {
@@ -243,13 +233,7 @@ fn of_context(error: &ContextError) -> Kind {
         ContextError::Unreadable(file) => of_named_file(&file.source),
         ContextError::Testnet(_) => Kind::NoTestnet,
         ContextError::Node(NodeError::Down(_) | NodeError::Testnet(_)) => Kind::NodeUnreachable,
-        ContextError::Node(NodeError::Unknown { .. })
-        | ContextError::NoHome
-        | ContextError::CookieCount { .. }
-        | ContextError::ProxyWithoutLight
-        | ContextError::NoPassword
-        | ContextError::NodeWithConnection
-        | ContextError::NodeOfOtherNetwork { .. } => Kind::Usage,
+        _ => Kind::Usage,
     }
 }
 
@@ -278,13 +262,7 @@ fn of_wallet(error: &WalletError) -> Kind {
         Payment(error) => of_payment(error),
         NotEnough(shortfall) => of_selection(&shortfall.source),
         Policy(PolicyUseError::NotAlone { .. }) => Kind::CannotSign,
-        Policy(
-            PolicyUseError::Text(_)
-            | PolicyUseError::KeyArgument { .. }
-            | PolicyUseError::Name(_)
-            | PolicyUseError::Unknown { .. }
-            | PolicyUseError::NameTaken { .. },
-        ) => Kind::InvalidPolicy,
+        Policy(_) => Kind::InvalidPolicy,
         Partial(error) => of_partial(error),
         Waiting(error) => of_waiting(error),
         Coin(_) | CoinPromised { .. } | CoinOutsidePolicy { .. } => Kind::CoinUnavailable,
@@ -384,14 +362,7 @@ fn of_waiting(error: &WaitingError) -> Kind {
         Ended { .. } | Confirmed { .. } => Kind::NotPending,
         FastEnough { .. } | TooLow { .. } => Kind::FeeTooLow,
         NotEnough(_) => Kind::NotEnoughFunds,
-        NotOurs { .. }
-        | Replaces { .. }
-        | HasDescendant { .. }
-        | NothingForUs { .. }
-        | SpentBy { .. }
-        | SpentByUnsent { .. }
-        | NotSendable { .. }
-        | UnknownFee { .. } => Kind::CannotReplace,
+        _ => Kind::CannotReplace,
     }
 }
 
@@ -402,13 +373,7 @@ fn of_contract(error: &ContractError) -> Kind {
         WatchOnly { .. } => Kind::WatchOnly,
         WalletGone { .. } => Kind::FileMissing,
         CoinGone | CannotClose { .. } => Kind::ChannelAtRisk,
-        Message(_) | WrongSide { .. } | TooLittle { .. } => Kind::ContractRefused,
-        // Swaps.
-        Mismatch { .. } | OneNetwork | TooLittleTime { .. } | LockTooLong { .. } | NotAccepted => Kind::ContractRefused,
-        // Channels.
-        Unacceptable { .. } | Accepted | Foreign | Unsigned | TooShort { .. } => Kind::ContractRefused,
-        Exhausted { .. } | NothingNew { .. } | NothingPaid | TooLate { .. } | TooEarly { .. } => Kind::ContractRefused,
-        TakenBack | Closed | Cancelled | Replaced => Kind::ContractRefused,
+        _ => Kind::ContractRefused,
     }
 }
 

@@ -83,16 +83,7 @@ pub(super) fn how_to_pay_more(context: &Context, remedy: AdvisedCommand) -> Stri
 /// The command that pays more for a transaction, and removes no payment. `None` also if the node does not answer.
 pub(super) fn find_remedy(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Option<AdvisedCommand> {
     let remedy = Remedy::find(online, synced, txid).ok()??;
-    Some(command_for(remedy, online.nodes.light_client().is_none()))
-}
-
-fn command_for(remedy: Remedy, has_estimate: bool) -> AdvisedCommand {
-    match remedy {
-        Remedy::Bump { txid, from_payment } => {
-            AdvisedCommand::Bump { txid: ShownTxid::Short(txid), needs_rate: !has_estimate, from_payment }
-        }
-        Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(ShownTxid::Short(txid)),
-    }
+    Some(AdvisedCommand::of_remedy(remedy, ShownTxid::Short, online.nodes.light_client().is_some()))
 }
 
 #[cfg(test)]

@@ -82,34 +82,18 @@ pub struct HeldBack {
 /// A transaction is not where the owner has last heard of it. An `amount` is what others receive.
 #[derive(Debug)]
 pub enum PaymentEvent {
-    Arrived {
-        txid: Txid,
-        amount: Amount,
-        after: Absence,
-    },
-    Gone {
-        txid: Txid,
-        cause: Loss,
-        outcome: Outcome,
-    },
+    /// A node has a transaction that the owner did not expect there.
+    Arrived { txid: Txid, amount: Amount, after: Absence },
+    /// No node can have the transaction as things are, or the wallet has stopped sending it.
+    Gone { txid: Txid, cause: Loss, outcome: Outcome },
     /// The node lacks the transaction, and the wallet keeps it to send it again.
-    Unsent {
-        txid: Txid,
-        obstacle: Obstacle,
-    },
+    Unsent { txid: Txid, obstacle: Obstacle },
     /// The node lacked the transaction, and has accepted it. This makes no doubt.
-    SentAgain {
-        txid: Txid,
-        order: OrderId,
-    },
+    SentAgain { txid: Txid, order: OrderId },
     /// Nobody can say whether a node has the transaction.
-    Unanswered {
-        txid: Txid,
-    },
+    Unanswered { txid: Txid },
     /// A payment from others has left the chain, or is back. The wallet file keeps the line until it is seen.
-    Incoming {
-        line: String,
-    },
+    Incoming { line: String },
 }
 
 /// Why the owner did not expect a node to have a transaction.
@@ -183,21 +167,14 @@ pub enum Difference {
 /// What the owner can do about an order that has a setback.
 #[derive(Clone, Debug)]
 pub enum Advice {
-    Retry {
-        order: OrderRef,
-    },
+    /// Nothing speaks against another attempt.
+    Retry { order: OrderRef },
     /// This transaction may have paid the order.
-    CheckSubstitute {
-        order: OrderRef,
-        txid: Txid,
-    },
-    AskAnotherNode {
-        order: OrderRef,
-        spot: BlindSpot,
-    },
-    ContinueContract {
-        command: String,
-    },
+    CheckSubstitute { order: OrderRef, txid: Txid },
+    /// This node cannot show whether the owner has paid in another way.
+    AskAnotherNode { order: OrderRef, spot: BlindSpot },
+    /// The order funds a contract, which decides whether it is still safe to pay.
+    ContinueContract { command: String },
 }
 
 /// Why a transaction has not reached a node.
@@ -221,25 +198,13 @@ pub enum Obstacle {
 #[derive(Debug)]
 pub enum ChannelEvent {
     /// The time lock is about to end, so the wallet has sent the newest payment.
-    Closed {
-        name: String,
-        paid: Amount,
-        refund_height: Height,
-        txid: Txid,
-    },
-    NotClosed {
-        name: String,
-        paid: Amount,
-        refund_height: Height,
-        reason: String,
-    },
+    Closed { name: String, paid: Amount, refund_height: Height, txid: Txid },
+    /// It could not send that payment, so the payer may soon take everything back.
+    NotClosed { name: String, paid: Amount, refund_height: Height, reason: String },
     /// This transaction pays the fee that the closing lacks.
-    SpedUp {
-        child: Txid,
-    },
-    NotSpedUp {
-        reason: String,
-    },
+    SpedUp { child: Txid },
+    /// The closing pays too little, and the wallet could not add such a child.
+    NotSpedUp { reason: String },
 }
 
 /// A reason to doubt what nodes or peers have answered.
@@ -248,23 +213,13 @@ pub enum SourceEvent {
     /// The node is far below the highest tip that the wallet has seen, on that branch or on another.
     ShorterChain(BlindSpot),
     /// The node began with a snapshot, and lacks the transactions up to this block.
-    HistoryMissing {
-        until: Height,
-    },
-    NodesDisagree {
-        first: String,
-        other: String,
-        disagreement: Disagreement,
-    },
+    HistoryMissing { until: Height },
+    /// Two of the owner's nodes, named by their URLs, have different tips.
+    NodesDisagree { first: String, other: String, disagreement: Disagreement },
     /// `fault` names the peer.
-    PeerLied {
-        fault: String,
-    },
+    PeerLied { fault: String },
     /// Only one peer knows the blocks after `witnessed`, or any block. `faults` says what is wrong with the others.
-    SinglePeer {
-        witnessed: Option<Height>,
-        faults: Vec<String>,
-    },
+    SinglePeer { witnessed: Option<Height>, faults: Vec<String> },
 }
 
 #[derive(Debug)]
@@ -277,30 +232,20 @@ pub enum Disagreement {
 #[derive(Debug)]
 pub enum FileEvent {
     /// The wallet has begun a second file, which a backup must include.
-    ArchiveBegun {
-        wallet: PathBuf,
-    },
+    ArchiveBegun { wallet: PathBuf },
     /// Another file has the name of the cache.
     CacheOccupied(FileError),
     /// The same for a file of light mode.
     LightFileOccupied(FileError),
-    LightFindingsNotSaved {
-        reason: String,
-    },
+    /// Light mode must scan the same blocks again.
+    LightFindingsNotSaved { reason: String },
     /// The wallet file does not know that a node has refused this transaction.
-    RefusalNotSaved {
-        txid: Txid,
-        reason: String,
-    },
+    RefusalNotSaved { txid: Txid, reason: String },
     /// The wallet file does not know that the owner has signed a transaction that would cancel these payments.
-    HoldNotSaved {
-        payments: Vec<Txid>,
-        reason: String,
-    },
+    HoldNotSaved { payments: Vec<Txid>, reason: String },
     /// The wallet file does not know that the rest of a batch was never sent.
-    BatchEndNotSaved {
-        reason: String,
-    },
+    BatchEndNotSaved { reason: String },
+    /// A contract's state file lacks a transaction that cannot wait for the disk.
     ContractNotSaved(StateFileError),
 }
 
@@ -308,32 +253,22 @@ pub enum FileEvent {
 pub enum ProgressEvent {
     /// The scan of a node's address index begins.
     ScanStarted,
-    HistoryFetched {
-        height: Height,
-        tip: Height,
-    },
-    TransactionsChecked {
-        done: usize,
-        total: usize,
-    },
-    CoinsFound {
-        count: usize,
-    },
+    /// The node has sent the wallet's transactions up to this block.
+    HistoryFetched { height: Height, tip: Height },
+    /// The wallet has gone through `done` of those that are new to it.
+    TransactionsChecked { done: usize, total: usize },
+    /// The unspent coins so far. They come last, and nobody knows their number beforehand.
+    CoinsFound { count: usize },
+    /// Also after a failure.
     ScanEnded,
-    ConnectingThroughProxy {
-        peer: PeerAddress,
-    },
+    /// This may take minutes.
+    ConnectingThroughProxy { peer: PeerAddress },
     /// Light mode has compared the compact filters up to this block.
-    FiltersScanned {
-        height: Height,
-        tip: Height,
-    },
+    FiltersScanned { height: Height, tip: Height },
     /// Light mode has finished connecting or scanning.
     LightStepEnded,
     /// The wallet is about to fetch this many transactions, which takes a while.
-    FetchingTransactions {
-        count: usize,
-    },
+    FetchingTransactions { count: usize },
 }
 
 /// Lets [`EventSink::emit`] take the events of each group.

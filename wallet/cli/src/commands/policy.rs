@@ -156,7 +156,7 @@ pub(super) fn random_preimage() -> Result<Preimage, FileError> {
 
 /// The policy that was typed, or the remembered one of that name. With the wallet's lock, `me` keeps its meaning from now on.
 fn read(wallet: &mut Wallet, lock: Option<&FileLock>, typed: &PolicyText) -> Result<NamedPolicy> {
-    if let Some(known) = wallet.policy_named(&typed.text) {
+    if let Ok(known) = wallet.policy_named(&typed.text) {
         return Ok(NamedPolicy { policy: known.policy.clone(), names: known.names.clone() });
     }
     let text = match typed.text.as_str() {
@@ -249,7 +249,7 @@ fn add(context: &Context, options: &AddPolicy) -> Result<Printed> {
     let lock = wallet.lock()?;
     let named = read(&mut wallet, Some(&lock), &options.policy)?;
     let is_other = |known: &KnownPolicy| known.policy.hash() != named.policy.hash();
-    if wallet.policy_named(&options.name).is_some_and(is_other) {
+    if wallet.policy_named(&options.name).is_ok_and(is_other) {
         return Err(PolicyUseError::NameTaken { name: options.name.clone() }.into());
     }
     if !options.yes && !needs_signature(&named.policy) {
@@ -278,7 +278,7 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
     let mut wallet = context.open()?;
     let lock = wallet.lock()?;
     let name = options.name.clone();
-    let known = wallet.policy_named(&name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
+    let known = wallet.policy_named(&name)?;
     let (policy, text) = (known.policy.clone(), full_text(&known.policy, &known.names));
     let nodes = context.nodes(&wallet.params).map_err(ProgramError::from);
     let forgotten = |name, text, held| {

@@ -2,7 +2,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
 use tally_wallet_library::spending::Remedy;
 
-use super::{FeeAdvice, command_for};
+use super::{AdvisedCommand, FeeAdvice, ShownTxid};
 use crate::Notices;
 
 #[test]
@@ -18,5 +18,8 @@ fn light_mode_advises_a_fee_rate_once() {
     assert!(said_at(14).is_empty());
 
     let remedy = Remedy::Bump { txid, from_payment: false };
-    assert_eq!(command_for(remedy, false).line("wallet"), "wallet bump 01010101 --fee-rate RATE");
+    assert_eq!(
+        AdvisedCommand::of_remedy(remedy, ShownTxid::Short, true).line("wallet"),
+        "wallet bump 01010101 --fee-rate RATE"
+    );
 }

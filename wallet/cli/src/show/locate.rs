@@ -9,7 +9,7 @@ use tally_rpc::query::Kind;
 
 use super::nodes::{Node, WORK_LIMIT, list};
 use super::source::Source;
-use super::{Result, ShowError, choose, search_for};
+use super::{Result, ShowError, choose, search};
 
 pub(super) struct Located {
     pub(super) found: Found,
@@ -19,7 +19,7 @@ pub(super) struct Located {
 
 /// Searches the source's node, and then the others. If only those have the thing, the source changes to one of them.
 pub(super) fn locate(source: &mut Source, kind: Kind, text: &str) -> Result<Located> {
-    let own = match search_for(kind, source, text) {
+    let own = match search(kind, source, text) {
         Ok(found) if is_whole(&source.node, &found) => return Ok(Located { found, notice: None }),
         own @ (Ok(_) | Err(ShowError::NotFound(_))) => own,
         Err(error) => return Err(error),

@@ -173,7 +173,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         Query::Forks => return forks::forks(&source),
         Query::Person(name) => match address_of(&name) {
             Some(address) => return coins::of_person(&source, &address, args.json),
-            None => Located { found: search(&source, &name)?, notice: None },
+            None => Located { found: search(Kind::Any, &source, &name)?, notice: None },
         },
         Query::Raw(hex) => return raw::check(&source, &hex),
     };
@@ -202,11 +202,7 @@ fn show_found(source: &Source, found: Found, args: &ShowArgs) -> Result<Shown> {
     }
 }
 
-fn search(source: &Source, text: &str) -> Result<Found> {
-    search_for(Kind::Any, source, text)
-}
-
-fn search_for(kind: Kind, source: &Source, text: &str) -> Result<Found> {
+fn search(kind: Kind, source: &Source, text: &str) -> Result<Found> {
     let found = match source.node.search(text) {
         Err(ClientError::Rpc(error)) if matches!(error.code, INVALID_ADDRESS_OR_KEY | INVALID_PARAMETER) => {
             let testnet = source.testnet.as_ref().filter(|_| text.chars().all(char::is_alphabetic));

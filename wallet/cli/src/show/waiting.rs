@@ -9,7 +9,7 @@ use tally_rpc::client::ClientError;
 use tally_rpc::error::INVALID_ADDRESS_OR_KEY;
 
 use super::source::Source;
-use super::{Result, ShowError, Shown, search, transaction};
+use super::{Kind, Result, ShowError, Shown, search, transaction};
 use crate::Notices;
 use crate::outbid::{FeeAdvice, find_outbid};
 use crate::wait::{self, Progress, WaitArgs};
@@ -54,7 +54,7 @@ fn find(source: &mut Source, what: &str, args: WaitArgs, start: Instant) -> Resu
     let mut other_nodes = source.choices() - 1;
     let error = loop {
         limit_calls(source, args.time_left(start));
-        match search(source, what) {
+        match search(Kind::Any, source, what) {
             Ok(Found::Transaction(txid)) => return Ok(txid),
             Ok(_) => return Err(needs_transaction()),
             Err(error) if other_nodes == 0 || args.time_left(start).is_zero() => break error,

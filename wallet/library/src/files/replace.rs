@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tally_primitives::parsing::text;
@@ -98,7 +98,7 @@ pub fn read_secret_stream(stream: impl Read, max_bytes: u64) -> io::Result<Zeroi
 /// One process at a time: a lock on a file beside the wallet, held until this and its clones are dropped. (The wallet file itself is replaced by
 /// renaming, so a lock on it would be on a file that is gone.)
 #[derive(Clone, Debug)]
-pub struct FileLock(Arc<files::FileLock>);
+pub struct FileLock(pub(super) Arc<files::FileLock>);
 
 impl FileLock {
     /// Locks the wallet file `wallet`, and waits for other processes at most `patience`.
@@ -112,14 +112,6 @@ impl FileLock {
             LockError::Unsupported(source) => FileError::io("lock", &path)(source),
         })?;
         Ok(FileLock(Arc::new(lock)))
-    }
-
-    pub(super) fn downgrade(&self) -> Weak<files::FileLock> {
-        Arc::downgrade(&self.0)
-    }
-
-    pub(super) fn upgrade(held: &Weak<files::FileLock>) -> Option<FileLock> {
-        held.upgrade().map(FileLock)
     }
 }
 

@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use argon2::{Algorithm, Argon2, Params, Version};
@@ -271,11 +271,11 @@ impl WalletFile {
     }
 
     pub fn lock_within(&mut self, patience: Duration) -> Result<FileLock, FileError> {
-        if let Some(held) = FileLock::upgrade(&self.held) {
+        if let Some(held) = self.held.upgrade().map(FileLock) {
             return Ok(held);
         }
         let lock = FileLock::acquire(&self.path, patience)?;
-        self.held = lock.downgrade();
+        self.held = Arc::downgrade(&lock.0);
         Ok(lock)
     }
 

@@ -103,10 +103,10 @@ fn describe_more(withheld: &WithheldCoins) -> String {
 /// What finishes an attempt that has got no answer.
 #[derive(Debug)]
 pub enum NextStep {
+    /// It sends the same transaction again.
     Retry(OrderRef),
-    ContinueContract {
-        command: String,
-    },
+    /// Only the contract may send its funding again.
+    ContinueContract { command: String },
     /// An ordinary sync does that, such as that of `balance`. `retry` refuses a cancelled order.
     ResendCancellation,
 }

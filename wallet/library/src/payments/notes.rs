@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_wallet_core::keys::{Addresses, Keychain};
-use tally_wallet_core::ledger::{ChangeSet, Label, NotedPayment, State};
+use tally_wallet_core::ledger::{ChangeSet, NotedPayment, State};
 use tally_wallet_core::orders::{Book, Order};
 use tally_wallet_core::policies::UnixTime;
 
@@ -80,24 +80,4 @@ pub fn note_payment(wallet: &mut Wallet, nodes: &mut Nodes, txid: &Txid) {
 pub(crate) fn watch_payment(wallet: &mut Wallet, transaction: Transaction) {
     let noted = BTreeMap::from([(transaction.txid(), Some(NotedPayment { time: UnixTime::now(), transaction }))]);
     wallet.file.remember(&ChangeSet { noted, ..ChangeSet::default() });
-}
-
-/// The labels of a transaction that is not signed yet.
-#[derive(Debug, Default)]
-pub(crate) struct NewLabels {
-    pub transaction: Option<Label>,
-    /// By the index of the output.
-    pub outputs: BTreeMap<u32, Label>,
-    pub addresses: ChangeSet,
-}
-
-impl NewLabels {
-    pub(super) fn changes_for(&self, txid: Txid) -> ChangeSet {
-        let mut changes = self.addresses.clone();
-        changes.transaction_labels.extend(self.transaction.clone().map(|label| (txid, Some(label))));
-        for (&index, label) in &self.outputs {
-            changes.coin_labels.insert(OutPoint { txid, index }, Some(label.clone()));
-        }
-        changes
-    }
 }

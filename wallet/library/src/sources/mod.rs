@@ -14,6 +14,7 @@ use std::time::Duration;
 use light::{LightClient, LightError, and};
 use serde_json::{Value, json};
 use tally_present::twins::explain_spelling;
+use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;

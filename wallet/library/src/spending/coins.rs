@@ -108,8 +108,7 @@ impl SpendableCoins {
         name: &str,
         replaced: &[Txid],
     ) -> Result<SpendableCoins> {
-        let unknown = || PolicyUseError::Unknown { name: name.to_owned() };
-        let known = wallet.policy_named(name).ok_or_else(unknown)?.clone();
+        let known = wallet.policy_named(name)?.clone();
         let own = wallet.own_keys(&keys_of(&known.policy).into_iter().collect())?;
         let policy = known.policy;
 

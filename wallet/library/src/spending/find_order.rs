@@ -21,11 +21,10 @@ pub enum FoundOrder {
 #[derive(Clone, Copy, Debug)]
 pub enum UnpaidOrder {
     /// It may repeat an equal order that is being cancelled.
-    New {
-        conflicts_with: Option<OrderId>,
-    },
+    New { conflicts_with: Option<OrderId> },
     /// A new order, although an equal one is in doubt.
     Second,
+    /// It needs another attempt.
     Existing(OrderId),
 }
 

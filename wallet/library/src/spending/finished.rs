@@ -104,8 +104,8 @@ impl FinishedTransaction<'_> {
 
         let terms = online.wallet.terms_of(transaction);
         let command = Command::Broadcast { terms: terms.clone(), displaces };
-        let record = synced.prepare_finished(online, command, transaction)?;
-        synced.try_out(&record, transaction, |synced, order| {
+        let attempt = synced.prepare(online, command, transaction.clone(), &synced.coins_of(transaction))?;
+        synced.try_out(&attempt, |synced, order| {
             warn(&Warning::of_removal(synced, &removal, &replaced, |_| false));
 
             // A transaction that was made earlier, or by another signer, need not conflict even with an equal cancelled one.
@@ -113,7 +113,7 @@ impl FinishedTransaction<'_> {
             warn(&new.cancelled_orders(synced));
         })?;
 
-        synced.send_out(online, &record, transaction).map_err(|error| self.explain_refusal(error, synced))?;
+        synced.send_out(online, attempt).map_err(|error| self.explain_refusal(error, synced))?;
         Ok(Delivery::Sent { replaced })
     }
 
@@ -194,10 +194,8 @@ fn find_replaced(
     let spent = spent_coins(transaction);
     let mut found = BTreeSet::new();
     if let Some(synced) = payer {
-        let snapshot = &synced.snapshot;
-        let coins = snapshot.coins.iter().filter(|coin| spent.contains(&coin.outpoint));
-        found.extend(coins.filter_map(|coin| coin.spent_by));
-        found.extend(spent.iter().filter_map(|coin| snapshot.promised.get(coin)));
+        found.extend(synced.coins_of(transaction).iter().filter_map(|coin| coin.spent_by));
+        found.extend(spent.iter().filter_map(|coin| synced.snapshot.promised.get(coin)));
         found.extend(payments_on_hold(synced, transaction.txid(), &spent));
     }
 

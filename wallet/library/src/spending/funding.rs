@@ -4,7 +4,7 @@
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
-use tally_wallet_core::orders::{Command, Terms};
+use tally_wallet_core::orders::Command;
 use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 
 use super::pricing::{DEFAULT_BLOCKS, Pricing};
@@ -43,10 +43,7 @@ impl OnlineWallet {
         };
         let planned = pricing.plan(&mut self.nodes, &request, &coins);
         let priced = planned.map_err(|error| error.with_withheld(self.wallet.withheld(snapshot)))?;
-
-        // The order gets its terms and its contract in `send_funding`.
-        let command = Command::Fund { terms: Terms::default(), contract: String::new() };
-        Ok(Plan::new(PlanKind::Funding, priced, command))
+        Ok(Plan::new(PlanKind::Funding, priced))
     }
 
     /// Sends the funding of a swap or channel, or its fee bump, and returns that. `contract` is the command that
@@ -60,8 +57,8 @@ impl OnlineWallet {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
-        let record = synced.prepare_finished(self, command, &funding)?;
-        synced.send_out(self, &record, &funding)?;
+        let attempt = synced.prepare(self, command, funding.clone(), &synced.coins_of(&funding))?;
+        synced.send_out(self, attempt)?;
         Ok(funding)
     }
 }

@@ -7,7 +7,6 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{Label, saturating_sum, sum};
 use tally_wallet_core::orders::{Balances, Intent, Options, Recipient, SendAmount, SendRequest, Terms};
-use tally_wallet_core::policies::PolicyUseError;
 
 use super::coins::Funds;
 use super::{FeeRequest, LockedWallet};
@@ -58,8 +57,7 @@ impl Instruction {
     /// `None` if the wallet's own coins pay.
     pub(super) fn policy<'a>(&self, wallet: &'a Wallet) -> Result<Option<&'a SpendingPolicy>> {
         let Some(name) = &self.from else { return Ok(None) };
-        let known = wallet.policy_named(name).ok_or_else(|| PolicyUseError::Unknown { name: name.clone() })?;
-        Ok(Some(&known.policy))
+        Ok(Some(&wallet.policy_named(name)?.policy))
     }
 
     /// The part that an order keeps.

@@ -2,37 +2,34 @@
 
 use std::collections::BTreeMap;
 
-use tally_primitives::hash::LockHash;
-use tally_primitives::transaction::Output;
-use tally_wallet_core::ledger::Label;
-use tally_wallet_core::orders::SendRequest;
-use tally_wallet_core::plan::Payment;
+use tally_primitives::hash::{LockHash, Txid};
+use tally_primitives::transaction::{OutPoint, Output};
+use tally_wallet_core::ledger::{ChangeSet, Label};
 
-use super::{LockedWallet, Payee};
-use crate::payments::{NewLabels, OnlineWallet, history};
+use super::{LockedWallet, Payee, Plan, PlanKind};
+use crate::payments::{OnlineWallet, history};
 
 impl LockedWallet {
-    pub(super) fn labels_of(&mut self, request: &SendRequest, payees: &[Payee], payment: &Payment) -> NewLabels {
+    pub(super) fn labels_of(&mut self, plan: &Plan, txid: Txid) -> ChangeSet {
+        let PlanKind::Payment(details) = &plan.kind else { return ChangeSet::default() };
         let OnlineWallet { wallet, nodes } = &mut self.online;
-        NewLabels {
-            transaction: request.options.label.clone(),
-            outputs: output_labels(payment, payees),
-            addresses: history::relabel_addresses(wallet, &self.synced, nodes, address_labels(payees)),
+
+        let mut labels = history::relabel_addresses(wallet, &self.synced, nodes, address_labels(&details.payees));
+        labels.transaction_labels.extend(details.label.clone().map(|label| (txid, Some(label))));
+
+        // The transaction has the outputs in another order than the table has its rows.
+        for (payee, value) in details.payees.iter().zip(&plan.payment.amounts) {
+            let Some(label) = &payee.label else { continue };
+
+            let paid = Output { value: *value, lock: payee.address.lock };
+            let equal = (0..).zip(&plan.payment.outputs).filter(|(_, output)| **output == paid);
+            let mut coins = equal.map(|(index, _)| OutPoint { txid, index });
+            if let Some(coin) = coins.find(|coin| !labels.coin_labels.contains_key(coin)) {
+                labels.coin_labels.insert(coin, Some(label.clone()));
+            }
         }
+        labels
     }
-}
-
-/// Finds the output of each row of a table. The transaction has them in another order.
-fn output_labels(payment: &Payment, payees: &[Payee]) -> BTreeMap<u32, Label> {
-    let mut labels = BTreeMap::new();
-    for (payee, value) in payees.iter().zip(&payment.amounts) {
-        let Some(label) = &payee.label else { continue };
-
-        let paid = Output { value: *value, lock: payee.address.lock };
-        let found = (0..).zip(&payment.outputs).find(|(index, output)| **output == paid && !labels.contains_key(index));
-        labels.extend(found.map(|(index, _)| (index, label.clone())));
-    }
-    labels
 }
 
 fn address_labels(payees: &[Payee]) -> BTreeMap<LockHash, Label> {

@@ -26,9 +26,9 @@
 //! | `removal` | the later payments that a replacement removes |
 //! | `warnings` | what a transaction may do against its owner's intention |
 //! | `plan` | [`Plan`], and its comparison with the other orders |
-//! | `find_order`, `labels`, `select_coins`, `sending` | the steps |
+//! | `find_order`, `select_coins`, `labels`, `sending` | the steps |
 //! | `fee_bumping` | plans that replace a payment (RBF) or speed it up (CPFP) |
-//! | `transfers` | plans that pay this wallet itself: a sweep, or a merge of small coins |
+//! | `transfers`, `sweep` | plans that pay this wallet itself: its own small coins, or the coins of other keys |
 //! | `funding` | the payment into a swap or channel |
 //! | `partial`, `finished` | a transaction for several signers; sends one that was signed earlier or elsewhere |
 //! | `abandon` | ends an order without a transaction |
@@ -49,6 +49,7 @@ mod pricing;
 mod removal;
 mod select_coins;
 mod sending;
+mod sweep;
 mod transfers;
 mod warnings;
 
@@ -64,5 +65,6 @@ pub(crate) use pricing::{DEFAULT_BLOCKS, Pricing};
 pub use pricing::{FeeRequest, NEXT_BLOCK, Price, RateSource};
 pub use removal::{Payer, Removal, Removed};
 pub use sending::{ApprovedPayment, SentPayment, SignedPayment, StoredPayment};
-pub use transfers::{Holding, HoldingReason, SweepSource, TransferPlans};
+pub use sweep::{Holding, HoldingReason, SweepSource};
+pub use transfers::TransferPlans;
 pub use warnings::Warning;

@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
-use tally_wallet_core::ledger::OwnedCoin;
-use tally_wallet_core::orders::{Command, OrderId};
+use tally_wallet_core::ledger::{Label, OwnedCoin};
+use tally_wallet_core::orders::{Circumstances, Command, OrderId, Signed};
 use tally_wallet_core::plan::{Payment, Signer};
 use tally_wallet_core::policies::UnixTime;
 
@@ -17,7 +17,7 @@ use super::pricing::{Price, PricedPayment};
 use super::removal::{Removal, Removed, replaced_by};
 use super::warnings::NewTransaction;
 use super::{LockedWallet, Payee, Warning};
-use crate::payments::{AttemptRecord, Result, Wallet, WithheldSum};
+use crate::payments::{NewAttempt, Result, Wallet, WithheldSum};
 
 /// The next attempt of an order, with all that its owner should know before they agree.
 pub struct Plan {
@@ -34,32 +34,20 @@ pub struct Plan {
     pub missing: Option<String>,
     /// `None` for the wallet's own coins.
     pub(super) keys: Option<Rc<dyn Signer>>,
-    pub(super) record: AttemptRecord,
+    /// Without its signatures. `None` for transfers and fundings, which have no earlier orders to be compared with.
+    pub(super) attempt: Option<NewAttempt>,
 }
 
 pub enum PlanKind {
+    /// Pays the recipients of an order, for the first time or again.
     Payment(PaymentDetails),
     /// Replaces a transaction that pays `old_rate`. The recipients are in the order of the amounts.
-    Bump {
-        original: Txid,
-        old_rate: FeeRate,
-        recipients: Vec<Address>,
-    },
+    Bump { original: Txid, old_rate: FeeRate, recipients: Vec<Address> },
     /// Replaces a transaction, and pays its coins back. It may be only the child of a speed-up. The
     /// `added` coins only pay the fee.
-    Cancellation {
-        original: Txid,
-        is_child_only: bool,
-        is_back_to_policy: bool,
-        added: Vec<OwnedCoin>,
-    },
+    Cancellation { original: Txid, is_child_only: bool, is_back_to_policy: bool, added: Vec<OwnedCoin> },
     /// Pays the fee for its parent too. If the node lacks the parent, this sends it, and so pays its order.
-    SpeedUp {
-        parent: Txid,
-        old_rate: FeeRate,
-        unsent_order: Option<OrderId>,
-        added: Vec<OwnedCoin>,
-    },
+    SpeedUp { parent: Txid, old_rate: FeeRate, unsent_order: Option<OrderId>, added: Vec<OwnedCoin> },
     /// A part of a sweep or of a merge.
     Transfer,
     /// The payment into a swap or channel.
@@ -69,6 +57,7 @@ pub enum PlanKind {
 pub struct PaymentDetails {
     /// In the order of the amounts.
     pub payees: Vec<Payee>,
+    pub label: Option<Label>,
     /// The name and the text of the policy that pays.
     pub policy: Option<String>,
     /// Whether the change goes to this wallet, because it would have to wait again under that policy.
@@ -103,10 +92,8 @@ pub struct Remake {
 }
 
 impl Plan {
-    pub(super) fn new(kind: PlanKind, priced: PricedPayment, command: Command) -> Plan {
+    pub(super) fn new(kind: PlanKind, priced: PricedPayment) -> Plan {
         let PricedPayment { payment, price } = priced;
-        let record = AttemptRecord { fee: payment.fee, max_to: payment.max_to, ..AttemptRecord::new(command) };
-
         Plan {
             kind,
             payment,
@@ -116,7 +103,7 @@ impl Plan {
             warnings: Vec::new(),
             missing: None,
             keys: None,
-            record,
+            attempt: None,
         }
     }
 
@@ -127,7 +114,7 @@ impl Plan {
 
     /// Whether the transaction stays unsigned, because this wallet only watches, or because others must sign too.
     pub fn is_draft(&self) -> bool {
-        self.record.is_draft
+        self.attempt.as_ref().is_some_and(|attempt| attempt.signed.is_draft)
     }
 
     /// The transaction that a fee bump or a cancellation replaces.
@@ -153,10 +140,6 @@ impl Plan {
         self.keys.as_deref().unwrap_or(&wallet.account)
     }
 
-    pub(super) fn unsigned(&self, wallet: &Wallet) -> Result<Transaction> {
-        Ok(self.payment.unsigned(self.signer(wallet))?)
-    }
-
     /// Whether the wallet makes this removed transaction again.
     pub fn makes_again(&self, txid: Txid) -> bool {
         self.remakes.iter().any(|remake| remake.removed.txid == txid)
@@ -166,20 +149,30 @@ impl Plan {
 impl LockedWallet {
     /// The last step of planning: fetches the transaction's ancestors, and finds out what it does to the wallet's
     /// orders. Fails if they forbid it.
-    pub(super) fn compare_with_orders(&mut self, mut plan: Plan) -> Result<Plan> {
-        let transaction = plan.unsigned(&self.online.wallet)?;
+    pub(super) fn compare_with_orders(
+        &mut self,
+        mut plan: Plan,
+        command: Command,
+        agreed: Circumstances,
+    ) -> Result<Plan> {
+        let transaction = plan.payment.unsigned(plan.signer(&self.online.wallet))?;
         let coins: BTreeSet<OutPoint> = plan.payment.spent.iter().map(|coin| coin.outpoint).collect();
-        plan.record.is_draft = !self.online.wallet.account.can_sign() || plan.missing.is_some();
+        let is_draft = !self.online.wallet.account.can_sign() || plan.missing.is_some();
         plan.warnings.extend(plan.price.held_back(&plan.payment, &mut self.online.nodes).map(Warning::HeldBack));
 
         let replaced = plan.replaces().map_or_else(|| replaced_by(&self.synced, &coins), |original| vec![original]);
         plan.removal = Removal::find(&mut self.online, &self.synced, &replaced, &coins)?;
-        plan.remakes = self.find_remakes(&plan);
-        plan.record.circumstances.to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
+        if !is_draft && !self.consent.is_dry_run {
+            plan.remakes = self.find_remakes(&plan.removal, &command);
+        }
 
-        self.synced.prepare(&mut self.online, &plan.payment.spent, &mut plan.record)?;
+        let mut attempt = self.synced.prepare(&mut self.online, command, transaction, &plan.payment.spent)?;
+        attempt.signed = Signed { fee: plan.payment.fee, max_to: plan.payment.max_to, is_draft, ..attempt.signed };
+        let to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
+        attempt.circumstances =
+            Circumstances { earlier_payments: attempt.circumstances.earlier_payments, to_pay_again, ..agreed };
 
-        let warnings = self.synced.try_out(&plan.record, &transaction, |synced, order| {
+        let warnings = self.synced.try_out(&attempt, |synced, order| {
             let mut warnings = Warning::of_removal(synced, &plan.removal, &replaced, |txid| plan.makes_again(txid));
 
             if matches!(plan.kind, PlanKind::Payment(_)) {
@@ -192,22 +185,18 @@ impl LockedWallet {
             warnings
         })?;
         plan.warnings.extend(warnings);
-        Ok(plan)
+        Ok(Plan { attempt: Some(attempt), ..plan })
     }
 
     /// Only a replacement that is really sent makes removed payments again. See
     /// [`Review::order_to_pay_again`](tally_wallet_core::orders::Review::order_to_pay_again).
-    fn find_remakes(&self, plan: &Plan) -> Vec<Remake> {
-        let (Command::Bump(replaced) | Command::Cancel(replaced)) = plan.record.command else { return Vec::new() };
-        if plan.is_draft() || self.consent.is_dry_run {
-            return Vec::new();
-        }
-
+    fn find_remakes(&self, removal: &Removal, command: &Command) -> Vec<Remake> {
+        let (Command::Bump(replaced) | Command::Cancel(replaced)) = *command else { return Vec::new() };
         let book = self.synced.book();
         let review = self.synced.review();
         let doubts = self.doubts_in(book);
 
-        let remakes = plan.removal.transactions.iter().rev().filter_map(|removed| {
+        let remakes = removal.transactions.iter().rev().filter_map(|removed| {
             let order = review.order_to_pay_again(&removed.txid, replaced, &doubts)?;
             let size = book.graph().get(&removed.txid)?.encoded_size();
             let rate = FeeRate::of(order.attempt(&removed.txid)?.fee, size);

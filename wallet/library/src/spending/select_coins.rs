@@ -38,8 +38,7 @@ impl LockedWallet {
             }
         }
 
-        let plan = self.select_coins(instruction, request, order, choice)?;
-        self.compare_with_orders(plan)
+        self.select_coins(instruction, request, order, choice)
     }
 
     /// Plans another attempt of an order, within what its owner has agreed to when they made it.
@@ -54,7 +53,7 @@ impl LockedWallet {
         // The order's limit does not replace the usual ones: it was meant for the fees of that time.
         match max_fee.filter(|limit| plan.payment.fee > *limit) {
             Some(limit) => Err(WalletError::FeeAboveOrderLimit { order: id, fee: plan.payment.fee, limit }),
-            None => self.compare_with_orders(plan),
+            None => Ok(plan),
         }
     }
 
@@ -87,16 +86,11 @@ impl LockedWallet {
         // 4. Choose coins that cover the amounts and the fee. The rest returns as change.
         let priced = self.choose_coins(&instruction, &request, &earlier, &mut spendable, pricing)?;
 
-        // 5. Note what the owner should know, and what the wallet file keeps beside the transaction.
-        let max_fee = instruction.fee.max_fee;
-        let labels = self.labels_of(&request, &instruction.payees, &priced.payment);
-        let command = command_for(order, request, &priced.payment);
+        // 5. Note what the owner should know, and what they agree to for later attempts.
+        let agreed = Circumstances { coins: choice, max_fee: instruction.fee.max_fee, ..Circumstances::default() };
         let details = self.describe(instruction, &priced.payment, &earlier, &spendable);
-
-        let mut plan = Plan::new(PlanKind::Payment(details), priced, command).signed_like(spendable);
-        plan.record.circumstances = Circumstances { coins: choice, max_fee, ..Circumstances::default() };
-        plan.record.labels = labels;
-        Ok(plan)
+        let command = command_for(order, request, &priced.payment);
+        self.compare_with_orders(Plan::new(PlanKind::Payment(details), priced).signed_like(spendable), command, agreed)
     }
 
     fn choose_coins(
@@ -151,6 +145,7 @@ impl LockedWallet {
         let locks = Vec::from_iter(payees.iter().map(|payee| payee.address.lock));
 
         PaymentDetails {
+            label: instruction.label,
             policy: spendable.title.clone(),
             change_leaves_policy: payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change(),
             to_self: saturating_sum(own.map(|(_, amount)| *amount)),
@@ -220,7 +215,7 @@ impl AgreedCoins {
     }
 }
 
-/// The recipients and the policy of an earlier order, as its owner has named them.
+/// The recipients, the label and the policy of an earlier order, as its owner has named them.
 fn instruction_of(wallet: &Wallet, request: &SendRequest, fee: FeeRequest) -> Instruction {
     let payees = request.terms.recipients.iter().map(|paid| Payee::new(wallet.address_to(paid.to), paid.amount));
 
@@ -229,7 +224,7 @@ fn instruction_of(wallet: &Wallet, request: &SendRequest, fee: FeeRequest) -> In
         Some(known) => known.name.clone(),
         None => wallet.address_to(lock).to_string(),
     });
-    Instruction { payees: payees.collect(), from, fee, ..Instruction::default() }
+    Instruction { payees: payees.collect(), label: request.options.label.clone(), from, fee, ..Instruction::default() }
 }
 
 fn command_for(order: UnpaidOrder, mut request: SendRequest, payment: &Payment) -> Command {

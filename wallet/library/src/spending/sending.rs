@@ -7,7 +7,7 @@ use tally_wallet_core::orders::{Order, OrderError, OrderId, Status};
 use super::{LockedWallet, Plan};
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialTransaction;
-use crate::payments::{Result, StoredAttempt, SyncedState, Wallet, WalletError};
+use crate::payments::{Result, StoredAttempt, SyncedState, Wallet, WalletError, transfer_command};
 
 /// A transaction that is only in memory.
 pub struct SignedPayment {
@@ -42,7 +42,7 @@ impl Plan {
         let genesis = wallet.params.genesis_hash();
 
         if self.is_draft() {
-            let transaction = self.unsigned(wallet)?;
+            let transaction = self.payment.unsigned(self.signer(wallet))?;
             let partial = PartialTransaction::of(&transaction, &self.payment.spent, genesis)?;
             return Ok(SignedPayment { plan: self, transaction, partial: Some(partial) });
         }
@@ -69,10 +69,12 @@ impl LockedWallet {
         let SignedPayment { plan, transaction, partial } = &mut signed;
 
         // Blocks have come while the question was open.
-        if let Some(earlier) = plan.earlier().filter(|_| self.needs_consent(plan)) {
+        if let Some((earlier, attempt)) = plan.earlier().zip(plan.attempt.as_ref())
+            && self.needs_consent(plan)
+        {
             let txids = [earlier, transaction.txid()];
             let check = |synced: &SyncedState, _: &Order| synced.check_still_waiting(&mut self.online, &txids);
-            self.synced.try_out(&plan.record, transaction, check).flatten()?;
+            self.synced.try_out(attempt, check).flatten()?;
         }
 
         if let Some(partial) = partial.as_mut().filter(|_| plan.missing.is_some()) {
@@ -85,7 +87,18 @@ impl LockedWallet {
     /// answer gets lost, the next sync sends this same transaction again.
     pub fn store(&mut self, approved: ApprovedPayment) -> Result<StoredPayment> {
         let ApprovedPayment(signed) = approved;
-        let attempt = self.synced.store_attempt(&mut self.online.wallet, &signed.plan.record, &signed.transaction)?;
+        let SignedPayment { plan, transaction, .. } = &signed;
+
+        let mut new = match plan.attempt.clone() {
+            Some(planned) => planned,
+            None => {
+                self.synced.prepare(&mut self.online, transfer_command(), transaction.clone(), &plan.payment.spent)?
+            }
+        };
+        new.signed.stored.transaction = transaction.clone();
+
+        let labels = self.labels_of(plan, transaction.txid());
+        let attempt = self.synced.store_attempt(&mut self.online.wallet, new, labels)?;
         Ok(StoredPayment { signed, attempt })
     }
 

@@ -13,40 +13,22 @@ use crate::events::{Advice, HeldBack};
 use crate::payments::{SyncedState, Wallet};
 
 pub enum Warning {
+    /// The fee does not pay for the unconfirmed ancestors that keep the transaction out of the next block.
     HeldBack(HeldBack),
     /// A payment disappears together with the `replaced` transactions. `advice` is for an order of this wallet that is
     /// still to be paid.
-    Removes {
-        removed: Removed,
-        replaced: Vec<Txid>,
-        advice: Option<Advice>,
-    },
+    Removes { removed: Removed, replaced: Vec<Txid>, advice: Option<Advice> },
     /// The cancelled transaction only speeds up this payment, which goes on. It `is_own` if this wallet pays it.
-    CancelsOnlyChild {
-        child: Txid,
-        payment: Txid,
-        is_own: bool,
-    },
-    RepeatedAddress {
-        address: Address,
-        outputs: usize,
-    },
+    CancelsOnlyChild { child: Txid, payment: Txid, is_own: bool },
+    /// People paste an address into the wrong row, or type it twice.
+    RepeatedAddress { address: Address, outputs: usize },
     /// This order is being cancelled, but may confirm together with the new transaction. It pays the same, or at least one
     /// of the recipients.
-    BesideCancelling {
-        order: OrderId,
-        is_equal: bool,
-        cancellation: Cancellation,
-    },
+    BesideCancelling { order: OrderId, is_equal: bool, cancellation: Cancellation },
     /// Such an order is confirmed, although it was cancelled.
-    PaidThoughCancelled {
-        order: OrderId,
-        is_equal: bool,
-    },
-    TakesCoinOfDraft {
-        draft: Txid,
-        order: OrderId,
-    },
+    PaidThoughCancelled { order: OrderId, is_equal: bool },
+    /// A draft does not reserve its coins, so only one of the two can confirm.
+    TakesCoinOfDraft { draft: Txid, order: OrderId },
 }
 
 impl Warning {
@@ -81,7 +63,6 @@ pub(crate) struct NewTransaction<'a> {
 }
 
 impl NewTransaction<'_> {
-    /// People paste an address into the wrong row, or type it twice.
     pub fn repeated_addresses(&self, wallet: &Wallet) -> Vec<Warning> {
         let mut counts: BTreeMap<LockHash, usize> = BTreeMap::new();
         for recipient in &self.terms.recipients {
@@ -116,7 +97,7 @@ impl NewTransaction<'_> {
         warnings
     }
 
-    /// A draft does not reserve its coins. The `named` transactions have a warning of their own.
+    /// The `named` transactions have a warning of their own.
     pub fn drafts_with_its_coins(&self, synced: &SyncedState, named: &[Txid]) -> Vec<Warning> {
         let book = synced.book();
         let mut warnings = Vec::new();

@@ -1,6 +1,6 @@
 //! The result of a command that pays, as text and as JSON.
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use tally_primitives::encode;
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
@@ -49,18 +49,15 @@ pub(in crate::commands) struct Report {
     missing: Option<String>,
     #[serde(skip_serializing_if = "is_true")]
     signed: bool,
-    /// `unknown` if nobody can say whether a node has the payment. The wallet sends it again.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    answer: Option<&'static str>,
+    /// Why nobody can say whether a node has the payment. The wallet sends it again.
+    #[serde(rename = "answer", serialize_with = "as_unknown", skip_serializing_if = "Option::is_none")]
+    doubt: Option<WalletError>,
     /// The status of its order, unless this is a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<Status>,
     /// Whether an earlier command has made this transaction.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
-    /// Why the answer is unknown.
-    #[serde(skip)]
-    doubt: Option<WalletError>,
     /// What the owner has not seen yet; empty after the question.
     #[serde(skip)]
     summary: String,
@@ -79,9 +76,7 @@ pub(in crate::commands) struct Remade {
     txid: Txid,
     fee: Amount,
     replaces: Txid,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    answer: Option<&'static str>,
-    #[serde(skip)]
+    #[serde(rename = "answer", serialize_with = "as_unknown", skip_serializing_if = "Option::is_none")]
     doubt: Option<WalletError>,
     #[serde(skip)]
     is_awaited: bool,
@@ -94,7 +89,6 @@ impl Remade {
             txid: sent.signed.transaction.txid(),
             fee: sent.signed.plan.payment.fee,
             replaces: remake.removed.txid,
-            answer: sent.unanswered.is_some().then_some("unknown"),
             doubt: sent.unanswered,
             is_awaited: remake.is_awaited,
         }
@@ -112,6 +106,10 @@ impl Remade {
 
 fn is_true(value: &bool) -> bool {
     *value
+}
+
+fn as_unknown<S: Serializer>(_: &Option<WalletError>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str("unknown")
 }
 
 impl Report {
@@ -149,21 +147,16 @@ impl Report {
         let was_shown = wallet.needs_consent(&signed.plan);
         let summary = if was_shown { String::new() } else { summary::of(context, &signed.plan) };
 
-        Report { order: Some(order), status: Some(status), summary, ..Report::of(&signed) }.with_doubt(unanswered)
+        Report { order: Some(order), status: Some(status), summary, doubt: unanswered, ..Report::of(&signed) }
     }
 
     /// A transaction that was made before.
     pub fn before(synced: &SyncedState, receipt: &Receipt) -> Report {
         let Receipt { txid, fee, size, status, .. } = *receipt;
-        let doubt = NodesError::Unanswered { txid, reasons: vec!["the node does not have it now".to_owned()] };
-        let sent =
-            Report { order: receipt.order, repeated: true, status: Some(status), ..Report::new(txid, fee, size) };
+        let missing = NodesError::Unanswered { txid, reasons: vec!["the node does not have it now".to_owned()] };
         let unsent = synced.book().order_with(&txid).filter(|_| status == Status::Unsent);
-        sent.with_doubt(unsent.map(|order| WalletError::unanswered(order, doubt)))
-    }
-
-    fn with_doubt(self, doubt: Option<WalletError>) -> Report {
-        Report { answer: doubt.is_some().then_some("unknown"), doubt, ..self }
+        let doubt = unsent.map(|order| WalletError::unanswered(order, missing));
+        Report { order: receipt.order, repeated: true, status: Some(status), doubt, ..Report::new(txid, fee, size) }
     }
 
     /// Moves removed payments from `drops` to `remade`.
@@ -247,7 +240,7 @@ impl Report {
         match &self.hex {
             Some(hex) => format!("{}\n{BEFORE_UNSENT}{}:\n{hex}", self.summary, self.txid),
             None => {
-                let how = match (self.answer, self.repeated) {
+                let how = match (&self.doubt, self.repeated) {
                     (Some(_), _) => "Perhaps sent",
                     (None, true) => "Sent before, and not again,",
                     (None, false) => "Sent",

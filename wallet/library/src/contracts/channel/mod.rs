@@ -204,6 +204,12 @@ impl ContractState for ChannelState {
 }
 
 impl ChannelState {
+    /// A channel in which nothing is paid yet.
+    pub fn new(side: Side, wallet: PathBuf, channel: OpenChannel, confirmations: u32) -> ChannelState {
+        let paid = Amount::ZERO;
+        ChannelState { side, wallet, channel, confirmations, funding: None, paid, latest: None, last: None }
+    }
+
     pub fn owner(&self) -> Owner {
         let terms = &self.channel.terms;
         let key = if self.side == Side::Payer { terms.payer } else { terms.receiver };

@@ -55,6 +55,8 @@ pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &mut SyncedState, nod
     let mut incoming = Incoming {
         payers: mem::take(&mut synced.foreign),
         state: wallet.file.state(),
+        chain: &wallet.chain,
+        params: &wallet.params,
         wallet,
         book: synced.book(),
         snapshot: &synced.snapshot,
@@ -74,6 +76,8 @@ pub(super) fn follow_incoming(wallet: &mut Wallet, synced: &mut SyncedState, nod
 
 struct Incoming<'a> {
     state: &'a State,
+    chain: &'a ChainData,
+    params: &'a Params,
     wallet: &'a Wallet,
     book: &'a Book,
     snapshot: &'a Snapshot,
@@ -90,14 +94,14 @@ impl Incoming<'_> {
             !self.snapshot.is_behind && old.height > self.snapshot.gap_until && !self.is_reported(&old.txid)
         });
         if self.nodes.is_pinned() {
-            vanished.retain(|old| !looks_like_reward(&self.wallet.params, old) && !self.can_still_win(&old.txid));
+            vanished.retain(|old| !looks_like_reward(self.params, old) && !self.can_still_win(&old.txid));
         }
         if vanished.is_empty() {
             return;
         }
 
-        let dates = Dates::ask(self.nodes, &self.wallet.params);
-        let rewards = Vec::from_iter(vanished.extract_if(.., |old| looks_like_reward(&self.wallet.params, old)));
+        let dates = Dates::ask(self.nodes, self.params);
+        let rewards = Vec::from_iter(vanished.extract_if(.., |old| looks_like_reward(self.params, old)));
         self.report_lost_rewards(rewards, &dates);
 
         vanished.retain(|old| self.find_bump(&old.txid).is_none());
@@ -150,7 +154,7 @@ impl Incoming<'_> {
         }
 
         let recent = recent_records(&chain.ledger, snapshot).filter(|_| chain.has_new_transactions());
-        let payments = recent.filter(|record| !record.is_ours() && !looks_like_reward(&self.wallet.params, record));
+        let payments = recent.filter(|record| !record.is_ours() && !looks_like_reward(self.params, record));
         let amounts: BTreeSet<Amount> = payments.map(|record| record.received).collect();
         let mut losses = Vec::from_iter(&state.ended);
         losses.retain(|(txid, loss)| {
@@ -224,9 +228,9 @@ impl Incoming<'_> {
             return false;
         }
 
-        if let Some(new) = successor_of(&self.wallet.chain, self.nodes, &old.transaction, &self.snapshot.waiting) {
+        if let Some(new) = successor_of(self.chain, self.nodes, &old.transaction, &self.snapshot.waiting) {
             self.report_double_spend(old, &new);
-            self.changes.merge(pass_on_notes(self.state, &self.wallet.chain.addresses, &old.transaction, &new));
+            self.changes.merge(pass_on_notes(self.state, &self.chain.addresses, &old.transaction, &new));
             if has_note(self.state, &txid) {
                 self.changes.noted.insert(new.txid(), Some(NotedPayment { time: old.time, transaction: new }));
             }
@@ -236,13 +240,13 @@ impl Incoming<'_> {
         if self.snapshot.is_behind || self.state.ended.contains_key(&txid) {
             return false;
         }
-        let Ok(rival) = self.payers.rival_of(self.nodes, &self.wallet.params.address_prefix, &old.transaction) else {
+        let Ok(rival) = self.payers.rival_of(self.nodes, &self.params.address_prefix, &old.transaction) else {
             return false;
         };
         if let Some(rival) = rival {
             self.report_double_spend(old, &rival);
         } else if !self.is_reported(&txid) && self.status_of(&txid) == Some(TransactionStatus::NoCoin) {
-            let loss = loss_of(received_in(&self.wallet.chain.addresses, &old.transaction), old.time);
+            let loss = loss_of(received_in(&self.chain.addresses, &old.transaction), old.time);
             self.report_loss(txid, loss, &TransactionStatus::NoCoin.reason());
             self.keep_label(txid, None);
         }
@@ -267,7 +271,7 @@ impl Incoming<'_> {
         }
 
         // A node that does not answer may have it, unless another one has seen it lose.
-        let search = search_testnet(testnet, &self.wallet.params, &self.wallet.events, BTreeSet::from([*txid]));
+        let search = search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid]));
         search.found.contains(txid) || (!search.is_complete && self.status_of(txid).is_none())
     }
 
@@ -280,7 +284,7 @@ impl Incoming<'_> {
 
     /// Warns once about a payment that has lost against `winner`, unless the payer has only raised the fee.
     fn report_double_spend(&mut self, old: &NotedPayment, winner: &Transaction) {
-        let own = &self.wallet.chain.addresses;
+        let own = &self.chain.addresses;
         let txid = old.transaction.txid();
 
         if !self.is_reported(&txid) && !is_fee_bump(own, &old.transaction, winner) {
@@ -323,7 +327,7 @@ impl Incoming<'_> {
     /// The transaction that makes the same payment as one that is gone. The wallet file does not keep a confirmed
     /// payment, but a node that had its block still does.
     fn find_bump(&mut self, txid: &Txid) -> Option<Txid> {
-        let own = &self.wallet.chain.addresses;
+        let own = &self.chain.addresses;
         if let Ok(fate) = self.nodes.ask(|node| node.transaction_fate(txid, None))
             && let Some(winner) = fate.status.rival()
         {
@@ -334,7 +338,7 @@ impl Incoming<'_> {
             Some(noted) => noted.transaction.clone(),
             None => self.nodes.light_client()?.transactions()?.forgotten(txid)?.clone(),
         };
-        let winner = successor_of(&self.wallet.chain, self.nodes, &old, &self.snapshot.waiting)?;
+        let winner = successor_of(self.chain, self.nodes, &old, &self.snapshot.waiting)?;
         is_fee_bump(own, &old, &winner).then(|| winner.txid())
     }
 }

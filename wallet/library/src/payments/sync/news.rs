@@ -12,7 +12,7 @@ use crate::events::{Absence, Difference, Loss, Obstacle, Outcome, PaymentEvent};
 use crate::payments::history::{Payees, payees_of};
 use crate::payments::notes::inherit_notes;
 use crate::payments::synced_state::Refusals;
-use crate::payments::{SyncedState, Wallet};
+use crate::payments::{SyncedState, Wallet, few};
 use crate::sources::NodesError;
 
 pub(super) fn describe_changes(
@@ -48,12 +48,11 @@ pub(super) fn describe_changes(
 pub(super) fn describe_forgotten(orders: &[OrderRef]) -> Option<String> {
     const MAX_NAMED: usize = 20;
 
-    let named = Vec::from_iter(orders.iter().take(MAX_NAMED).map(OrderRef::to_string)).join(", ");
+    let named = few(&Vec::from_iter(orders.iter().map(OrderRef::to_string)), MAX_NAMED);
     let undone = match orders.len() {
         0 => return None,
         1 => format!("order {named}"),
-        2..=MAX_NAMED => format!("the orders {named}"),
-        count => format!("the orders {named} and {} more", count - MAX_NAMED),
+        _ => format!("the orders {named}"),
     };
     Some(format!("the local testnet has gone back, and has undone {undone}; the wallet does not send that again"))
 }

@@ -9,9 +9,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use tally_primitives::hash::{BlockHash, LockHash, Txid};
-use tally_primitives::transaction::{OutPoint, Transaction};
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::transaction::Transaction;
+use tally_primitives::units::Height;
 use tally_wallet_core::ledger::{ChangeSet, OwnedCoin};
 use tally_wallet_core::orders::{
     Answer, Circumstances, Command, Effect, Event, Order, OrderId, Place, SendRequest, Sending, Signed, Stored, Terms,
@@ -23,38 +23,18 @@ use tally_wallet_core::policies::UnixTime;
 use super::{LockedState, SyncedState};
 use crate::events::{FileEvent, PaymentEvent};
 use crate::files::failpoint;
-use crate::payments::notes::{NewLabels, inherit_notes};
+use crate::payments::notes::inherit_notes;
 use crate::payments::{OnlineWallet, Result, WaitingError, Wallet, WalletError};
 use crate::sources::{Nodes, NodesError};
 
 /// Why nodes have not accepted transactions that the wallet sent again.
 pub type Refusals = BTreeMap<Txid, NodesError>;
 
-/// What the wallet file keeps beside the transaction of a new attempt. [`Signed`] explains most fields.
-#[derive(Debug)]
-pub(crate) struct AttemptRecord {
-    pub command: Command,
+/// A transaction with all that its order must remember. The book does not have it yet.
+#[derive(Clone, Debug)]
+pub(crate) struct NewAttempt {
+    pub signed: Signed,
     pub circumstances: Circumstances,
-    pub fee: Amount,
-    pub max_to: Option<LockHash>,
-    pub is_draft: bool,
-    /// See [`Stored::reward`].
-    pub reward: Option<(Height, BlockHash)>,
-    pub labels: NewLabels,
-}
-
-impl AttemptRecord {
-    pub fn new(command: Command) -> AttemptRecord {
-        AttemptRecord {
-            command,
-            circumstances: Circumstances::default(),
-            fee: Amount::ZERO,
-            max_to: None,
-            is_draft: false,
-            reward: None,
-            labels: NewLabels::default(),
-        }
-    }
 }
 
 /// The command for a transaction that pays only this wallet: its order has no recipients.
@@ -85,65 +65,49 @@ impl LockedState {
     pub(crate) fn prepare(
         &mut self,
         online: &mut OnlineWallet,
+        command: Command,
+        transaction: Transaction,
         spent: &[OwnedCoin],
-        record: &mut AttemptRecord,
-    ) -> Result<()> {
+    ) -> Result<NewAttempt> {
         let OnlineWallet { wallet, nodes } = online;
         self.fetch_ancestors(wallet.ledger(), nodes, spent)?.add_to(&mut self.synced.book, &mut self.synced.view)?;
-        record.reward = newest_reward(nodes, spent, self.snapshot.height)?;
 
+        let mut signed = Signed::new(command, transaction, UnixTime::now(), self.snapshot.height);
+        signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
+
+        let mut circumstances = Circumstances::default();
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
-            &record.command
+            &signed.command
         {
-            record.circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
+            circumstances.earlier_payments = self.synced.earlier_payments(wallet, nodes, terms);
         }
-        Ok(())
-    }
-
-    /// Makes the record of a transaction that was signed earlier or elsewhere.
-    pub(crate) fn prepare_finished(
-        &mut self,
-        online: &mut OnlineWallet,
-        command: Command,
-        transaction: &Transaction,
-    ) -> Result<AttemptRecord> {
-        let inputs: BTreeSet<OutPoint> = transaction.inputs.iter().map(|input| input.outpoint).collect();
-        let spent = Vec::from_iter(self.snapshot.coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned());
-
-        let mut record = AttemptRecord::new(command);
-        self.prepare(online, &spent, &mut record)?;
-        Ok(record)
+        Ok(NewAttempt { signed, circumstances })
     }
 
     /// Shows `look` the state as it would be with this attempt, and the attempt's order. Fails if the orders forbid it.
-    pub(crate) fn try_out<T>(
-        &mut self,
-        record: &AttemptRecord,
-        transaction: &Transaction,
-        look: impl FnOnce(&SyncedState, &Order) -> T,
-    ) -> Result<T> {
+    pub(crate) fn try_out<T>(&mut self, new: &NewAttempt, look: impl FnOnce(&SyncedState, &Order) -> T) -> Result<T> {
         let book = self.book.clone();
-        self.add_attempt(record, transaction)?;
-        let seen = look(self, self.order_of(transaction));
+        self.add_attempt(new)?;
+        let seen = look(self, self.order_of(new));
 
         self.synced.book = book;
         Ok(seen)
     }
 
-    /// Adds an attempt to its order, and writes the wallet file.
+    /// Adds an attempt to its order, and writes the wallet file. The `labels` are part of the same write.
     pub(crate) fn store_attempt(
         &mut self,
         wallet: &mut Wallet,
-        record: &AttemptRecord,
-        transaction: &Transaction,
+        new: NewAttempt,
+        labels: ChangeSet,
     ) -> Result<StoredAttempt> {
-        let effects = self.add_attempt(record, transaction)?;
-        let txid = transaction.txid();
-        let order = self.order_of(transaction);
+        let effects = self.add_attempt(&new)?;
+        let transaction = &new.signed.stored.transaction;
+        let order = self.order_of(&new);
 
         let mut notes = wallet.given_out_by(transaction);
-        notes.merge(inherit_notes(wallet, &self.book, order, txid));
-        notes.merge(record.labels.changes_for(txid));
+        notes.merge(inherit_notes(wallet, &self.book, order, transaction.txid()));
+        notes.merge(labels);
         let order = order.id();
 
         failpoint::hit("payment.decided");
@@ -153,26 +117,19 @@ impl LockedState {
             Effect::Send(sending) => Some(sending),
             Effect::Store | Effect::Tell(_) => None,
         });
-        let awaits_result = matches!(record.command, Command::Begin { .. } | Command::Retry { .. });
+        let awaits_result = matches!(new.signed.command, Command::Begin { .. } | Command::Retry { .. });
         Ok(StoredAttempt { order, sending, awaits_result })
     }
 
-    fn add_attempt(&mut self, record: &AttemptRecord, transaction: &Transaction) -> Result<Vec<Effect>> {
-        let signed = Signed {
-            command: record.command.clone(),
-            stored: Stored { transaction: transaction.clone(), reward: record.reward },
-            time: UnixTime::now(),
-            tip: self.snapshot.height,
-            fee: record.fee,
-            max_to: record.max_to,
-            is_draft: record.is_draft,
-        };
-        let added = self.synced.book.add_attempt(&self.synced.view, signed, &record.circumstances);
+    /// The attempt is dated now, because the owner may have thought about it for hours.
+    fn add_attempt(&mut self, new: &NewAttempt) -> Result<Vec<Effect>> {
+        let signed = Signed { time: UnixTime::now(), ..new.signed.clone() };
+        let added = self.synced.book.add_attempt(&self.synced.view, signed, &new.circumstances);
         added.map_err(|error| self.with_reference(error))
     }
 
-    fn order_of(&self, attempt: &Transaction) -> &Order {
-        self.book.order_with(&attempt.txid()).expect("the book has accepted the attempt")
+    fn order_of(&self, new: &NewAttempt) -> &Order {
+        self.book.order_with(&new.signed.stored.transaction.txid()).expect("the book has accepted the attempt")
     }
 
     /// Gives a stored attempt to a node, and records the answer.
@@ -188,13 +145,8 @@ impl LockedState {
     }
 
     /// Stores an attempt, then broadcasts it.
-    pub(crate) fn send_out(
-        &mut self,
-        online: &mut OnlineWallet,
-        record: &AttemptRecord,
-        transaction: &Transaction,
-    ) -> Result<()> {
-        let stored = self.store_attempt(&mut online.wallet, record, transaction)?;
+    pub(crate) fn send_out(&mut self, online: &mut OnlineWallet, new: NewAttempt) -> Result<()> {
+        let stored = self.store_attempt(&mut online.wallet, new, ChangeSet::default())?;
         self.broadcast(online, stored)
     }
 
@@ -214,9 +166,8 @@ impl LockedState {
                 let effects = self.store_batch(online, &transfers[..count])?;
                 self.send_batch(online, effects, on_accepted)?;
             } else {
-                let mut record = AttemptRecord::new(transfer_command());
-                self.prepare(online, &payment.spent, &mut record)?;
-                self.send_out(online, &record, transaction)?;
+                let new = self.prepare(online, transfer_command(), transaction.clone(), &payment.spent)?;
+                self.send_out(online, new)?;
                 on_accepted();
             }
             transfers = &transfers[count..];

@@ -18,9 +18,11 @@ mod merges;
 mod observe;
 mod substitutes;
 
+use std::collections::BTreeSet;
+
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
-use tally_wallet_core::ledger::Snapshot;
+use tally_wallet_core::ledger::{OwnedCoin, Snapshot};
 use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_core::orders::{Book, Order, OrderError, OrderId, OrderRef, Review, View};
 
@@ -29,7 +31,7 @@ use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 
 pub(super) use broadcast::Refusals;
-pub(crate) use broadcast::{AttemptRecord, StoredAttempt, transfer_command};
+pub(crate) use broadcast::{NewAttempt, StoredAttempt, transfer_command};
 pub use locked::{LockedState, note_interrupted_wait};
 pub(super) use observe::observe;
 
@@ -123,6 +125,12 @@ impl SyncedState {
     pub fn payments_of(&self, orders: &[OrderId]) -> Vec<Txid> {
         let orders = orders.iter().filter_map(|id| self.book.order(*id).ok());
         orders.flat_map(Order::payments).map(|attempt| attempt.txid).collect()
+    }
+
+    /// The wallet's own coins that a transaction spends.
+    pub(crate) fn coins_of(&self, transaction: &Transaction) -> Vec<OwnedCoin> {
+        let inputs = BTreeSet::from_iter(transaction.inputs.iter().map(|input| input.outpoint));
+        self.snapshot.coins.iter().filter(|coin| inputs.contains(&coin.outpoint)).cloned().collect()
     }
 
     /// Whether a block has this transaction.

@@ -8,7 +8,7 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::keys::{KeyPath, Keychain, KeysError, messages};
 use tally_wallet_core::ledger::{ChangeSet, KnownPolicy, OwnedCoin, sum};
-use tally_wallet_core::policies::{KeyNames, ME, NamedPolicy, keys_of};
+use tally_wallet_core::policies::{KeyNames, ME, NamedPolicy, PolicyUseError, keys_of};
 
 use super::Wallet;
 use crate::events::WalletEvent;
@@ -113,8 +113,10 @@ impl Wallet {
         self.is_mine(lock) || self.file.state().policies.contains_key(lock)
     }
 
-    pub fn policy_named(&self, name: &str) -> Option<&KnownPolicy> {
-        self.policies().find(|known| known.name == name)
+    pub fn policy_named(&self, name: &str) -> Result<&KnownPolicy, PolicyUseError> {
+        self.policies()
+            .find(|known| known.name == name)
+            .ok_or_else(|| PolicyUseError::Unknown { name: name.to_owned() })
     }
 
     pub fn remember_policy(&mut self, lock: &FileLock, name: &str, named: &NamedPolicy) -> Result<()> {

@@ -8,7 +8,6 @@ use tally_wallet_core::ledger::spends;
 use tally_wallet_core::orders::{Event, Order, OrderId, Receipt};
 use tally_wallet_core::plan::Request;
 
-use super::unconfirmed::sped_up_by;
 use super::{Original, added_coins};
 use crate::payments::Result;
 use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing, Removal, Warning};
@@ -115,11 +114,5 @@ impl LockedWallet {
         let warned = withdrawal.drops.iter().filter_map(|txid| synced.book().order_with(txid)).map(Order::id).collect();
         synced.handle(Event::Cancel(withdrawal.order))?;
         synced.record(&mut online.wallet, Event::Listed(warned))
-    }
-
-    /// The payments that go on if this transaction is cancelled. After a speed-up, the newest txid that the owner has seen
-    /// is the child's.
-    pub fn payments_that_go_on(&mut self, child: Txid) -> Result<Vec<Warning>> {
-        sped_up_by(&mut self.online, &self.synced, child)
     }
 }

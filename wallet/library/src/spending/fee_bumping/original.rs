@@ -41,7 +41,7 @@ impl LockedWallet {
         let order = original.payment.find_or_add_order(&self.online.wallet, &mut self.synced)?;
         let cancels = original.is_cancellation || matches!(kind, PlanKind::Cancellation { .. });
         let command = if cancels { Command::Cancel(order) } else { Command::Bump(order) };
-        self.compare_with_orders(Plan::new(kind, priced, command).signed_like(original.spendable))
+        self.compare_with_orders(Plan::new(kind, priced).signed_like(original.spendable), command, Default::default())
     }
 }
 

@@ -12,7 +12,7 @@ use tally_wallet_core::plan::ToBeat;
 use crate::payments::{LockedState, OnlineWallet, Result, SyncedState, WaitingError, Wallet, lock_of};
 use crate::sources::light::LightError;
 use crate::sources::{Nodes, NodesError, Parents, Relatives, known};
-use crate::spending::{Pricing, Warning};
+use crate::spending::{LockedWallet, Pricing, Warning};
 
 /// A payment that is in no block.
 #[derive(Clone, Debug)]
@@ -151,29 +151,31 @@ impl WaitingPayment {
     }
 }
 
-/// A warning for each unconfirmed payment that `child` spends from, directly or through other transfers within the
-/// wallet. Empty unless it is such a transfer itself.
-pub(super) fn sped_up_by(online: &mut OnlineWallet, synced: &SyncedState, child: Txid) -> Result<Vec<Warning>> {
-    let OnlineWallet { wallet, nodes } = online;
-    let mut waiting: BTreeSet<Txid> = synced.snapshot.waiting.iter().map(|record| record.txid).collect();
-    waiting.extend(synced.review().unsent());
+impl LockedWallet {
+    /// After a speed-up, the newest txid that the owner has seen is the child's. But if they cancel that transfer, the
+    /// unconfirmed payments that it spends from go on, also those behind other transfers.
+    pub fn payments_that_go_on(&mut self, child: Txid) -> Result<Vec<Warning>> {
+        let LockedWallet { synced, online: OnlineWallet { wallet, nodes }, .. } = self;
+        let mut waiting: BTreeSet<Txid> = synced.snapshot.waiting.iter().map(|record| record.txid).collect();
+        waiting.extend(synced.review().unsent());
 
-    let mut payments = Vec::new();
-    let mut open = vec![child];
-    while let Some(txid) = open.pop() {
-        let Some(Transaction { inputs, outputs, .. }) = synced.stored_or_fetched(nodes, &txid)? else { continue };
-        // A cancellation pays only the wallet too, but its order has recipients.
-        let order = synced.book().order_with(&txid).filter(|order| wallet.pays_others(order.terms()));
-        let mut locks = inputs.iter().map(lock_of).chain(outputs.iter().map(|output| output.lock));
+        let mut payments = Vec::new();
+        let mut open = vec![child];
+        while let Some(txid) = open.pop() {
+            let Some(Transaction { inputs, outputs, .. }) = synced.stored_or_fetched(nodes, &txid)? else { continue };
+            // A cancellation pays only the wallet too, but its order has recipients.
+            let order = synced.book().order_with(&txid).filter(|order| wallet.pays_others(order.terms()));
+            let mut locks = inputs.iter().map(lock_of).chain(outputs.iter().map(|output| output.lock));
 
-        if order.is_none() && locks.all(|lock| wallet.is_mine(&lock)) {
-            open.extend(inputs.iter().map(|input| input.outpoint.txid).filter(|parent| waiting.remove(parent)));
-        } else if txid != child && order.is_none_or(|order| order.payments().any(|paid| paid.txid == txid)) {
-            let is_own = inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)));
-            payments.push(Warning::CancelsOnlyChild { child, payment: txid, is_own });
+            if order.is_none() && locks.all(|lock| wallet.is_mine(&lock)) {
+                open.extend(inputs.iter().map(|input| input.outpoint.txid).filter(|parent| waiting.remove(parent)));
+            } else if txid != child && order.is_none_or(|order| order.payments().any(|paid| paid.txid == txid)) {
+                let is_own = inputs.iter().all(|input| wallet.is_mine_or_policy(&lock_of(input)));
+                payments.push(Warning::CancelsOnlyChild { child, payment: txid, is_own });
+            }
         }
+        Ok(payments)
     }
-    Ok(payments)
 }
 
 /// The coin that a child (CPFP) spends, among the outputs of its parent.

@@ -204,16 +204,8 @@ fn open(context: &Context, options: &OpenChannelArgs) -> Result<Printed> {
     online.remember(&terms.name(), &policy)?;
     let channel = OpenChannel::new(terms, &funding).ok_or(ContractError::Foreign)?;
     let opening = channel.to_text();
-    let state = ChannelState {
-        side: Side::Payer,
-        wallet: relative(&online.wallet.file.path, &options.state),
-        channel,
-        confirmations: 0,
-        funding: Some(funding.clone()),
-        paid: Amount::ZERO,
-        latest: None,
-        last: None,
-    };
+    let wallet = relative(&online.wallet.file.path, &options.state);
+    let state = ChannelState { funding: Some(funding.clone()), ..ChannelState::new(Side::Payer, wallet, channel, 0) };
     // Written down before it is sent: after a crash `status` sends the same again.
     StateFile::create(&options.state, state)?;
     let command = command_with("channel status", &options.state);
@@ -253,16 +245,8 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     if channel.terms.rate < online.nodes.ask(|node| node.mempool_info())?.mempoolminfee {
         return unacceptable("its last transaction would pay a lower fee than nodes accept");
     }
-    let mut state = ChannelState {
-        side: Side::Receiver,
-        wallet: relative(&online.wallet.file.path, &options.state),
-        channel,
-        confirmations: options.confirmations,
-        funding: None,
-        paid: Amount::ZERO,
-        latest: None,
-        last: None,
-    };
+    let wallet = relative(&online.wallet.file.path, &options.state);
+    let mut state = ChannelState::new(Side::Receiver, wallet, channel, options.confirmations);
     let policy = state.channel.terms.policy();
     let view = online.look(&policy)?;
     check_coin(&state, &view, &online.wallet.params)?;

@@ -1,21 +1,17 @@
 //! Payments of this wallet to itself. A transaction has room for only some hundred coins, so these have many plans, with
 //! one fee limit and one write of the wallet file for all.
-//!
-//! | file | takes |
-//! |---|---|
-//! | `merge.rs` | this wallet's small coins |
-//! | `sweep.rs` | the coins of other keys |
 
-mod merge;
-mod sweep;
+use std::cmp::Reverse;
 
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::{saturating_sum, sum};
+use tally_wallet_core::plan::{FeeLimit, Request, key_input, most_inputs};
 
-use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan, PlanKind, pricing};
-use crate::payments::Result;
+use super::{ApprovedPayment, FeeRequest, LockedWallet, Plan, PlanKind, Pricing, pricing};
+use crate::payments::{OnlineWallet, Result};
 
-pub use sweep::{Holding, HoldingReason, SweepSource};
+/// A coin must be worth this many times its own fee. Otherwise merging could cost more than it brings.
+const LEAST_WORTH: u64 = 3;
 
 /// The wallet file keeps each transaction until it is final. It needs four bytes for each byte, and may have 64 MiB.
 const MAX_STORED_BYTES: usize = 10_000_000;
@@ -38,8 +34,30 @@ impl TransferPlans {
 }
 
 impl LockedWallet {
+    /// Merges many small coins into a few large ones. Nodes limit the size of a transaction, and so the number of coins
+    /// that one payment can spend.
+    pub fn plan_merge(&mut self, fee: FeeRequest) -> Result<TransferPlans> {
+        let OnlineWallet { wallet, nodes } = &mut self.online;
+        let mut pricing = Pricing::ask(fee, nodes)?;
+        let rate = pricing.usual().rate;
+
+        // Only confirmed coins: nodes limit chains of unconfirmed transactions.
+        let least = rate.fee_for(key_input()).checked_mul(LEAST_WORTH);
+        let mut coins = wallet.spendable(&self.synced.snapshot);
+        coins.retain(|coin| coin.height.is_some() && least.is_some_and(|least| coin.value >= least));
+        coins.sort_by_key(|coin| Reverse(coin.value));
+
+        // Merging a single coin would only cost a fee.
+        let request = Request::all_to(wallet.change_lock()?, rate, FeeLimit::NONE);
+        let mut plans = Vec::new();
+        for batch in coins.chunks(most_inputs(key_input())).filter(|batch| batch.len() > 1) {
+            plans.push(Plan::new(PlanKind::Transfer, pricing.plan(nodes, &request, batch)?));
+        }
+        self.limit_transfers(plans, fee)
+    }
+
     /// Keeps as many plans as the wallet file has room for, but at least one. Fails if their fees are above the limit.
-    fn limit_transfers(&self, mut plans: Vec<Plan>, fee: FeeRequest) -> Result<TransferPlans> {
+    pub(super) fn limit_transfers(&self, mut plans: Vec<Plan>, fee: FeeRequest) -> Result<TransferPlans> {
         if plans.is_empty() {
             return Ok(TransferPlans { plans, postponed: Amount::ZERO });
         }

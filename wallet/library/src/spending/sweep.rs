@@ -15,16 +15,15 @@ use tally_wallet_core::ledger::{CoinStatus, Ledger, OwnedCoin, Rows, Snapshot, s
 use tally_wallet_core::plan::{FeeLimit, OtherKeys, Request, Signer, key_input, most_inputs};
 use tally_wallet_core::policies::{Condition, PolicyUseError, ways};
 
-use super::TransferPlans;
+use super::coins::SpendableCoins;
+use super::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing, TransferPlans};
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialError;
 use crate::payments::{
     LockedState, OnlineWallet, OwnKey, POLICY_GAP, Result, SyncOptions, SyncedState, Wallet, WalletError,
-    WithheldCoins, change_policy, transfer_command,
+    WithheldCoins, change_policy,
 };
 use crate::sources::{Nodes, NodesError, scan_far};
-use crate::spending::coins::SpendableCoins;
-use crate::spending::{FeeRequest, LockedWallet, Plan, PlanKind, Pricing};
 
 /// The coins of other keys.
 #[derive(Default)]
@@ -60,12 +59,10 @@ pub struct Holding {
 pub enum HoldingReason {
     /// They are unconfirmed, frozen, still locked, or not worth the fee.
     SomeNotSpendable,
-    AllLocked {
-        opens: Condition,
-    },
-    NeedsOthers {
-        missing: String,
-    },
+    /// A time lock holds all of them until then.
+    AllLocked { opens: Condition },
+    /// That wallet's keys are not enough.
+    NeedsOthers { missing: String },
 }
 
 impl SweepSource {
@@ -237,7 +234,7 @@ impl LockedWallet {
             for batch in coins.chunks(most_inputs(*input_size)) {
                 let plan = match pricing.plan(nodes, &request, batch) {
                     Err(error) if error.lacks_funds() => break,
-                    priced => Plan::new(PlanKind::Transfer, priced?, transfer_command()),
+                    priced => Plan::new(PlanKind::Transfer, priced?),
                 };
                 plans.push(Plan { keys: Some(Rc::clone(signer)), ..plan });
             }
