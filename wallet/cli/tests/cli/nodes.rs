@@ -174,3 +174,20 @@ fn a_cookie_may_come_from_a_pipe() {
     let balance = ["--wallet", "w", "--rpc", &node.url(), "--cookie", "/dev/stdin", "--json", "balance"];
     assert_eq!(home.run_with_input(&balance, node.cookie()).json()["confirmed"], 0);
 }
+
+#[test]
+fn a_broadcast_tries_every_node_once() {
+    let (home, node) = (Home::new(), MockNode::start("third"));
+    let address = home.create("w", &node);
+    node.pay(&address, 70_000, Some(40), false);
+    let signed = home.run(&["--wallet", "w", "send", &address, "0.0005", "--dry-run", "--json"]).json();
+
+    // Without a wallet, no sync has found the node that answers.
+    let closed = [ClosedPort::hold(), ClosedPort::hold()];
+    let urls = [closed[0].url(), closed[1].url(), node.url()];
+    let mut words = vec!["--wallet", "none", "--network", "network.toml", "--cookie", "cookie", "--json"];
+    words.extend(urls.iter().flat_map(|url| ["--rpc", url]));
+    words.extend(["broadcast", signed["hex"].as_str().unwrap()]);
+
+    assert_eq!(home.run(&words).json()["txid"], signed["txid"]);
+}

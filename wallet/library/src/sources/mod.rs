@@ -451,8 +451,9 @@ impl RpcNodes {
     pub(super) fn ask<T>(&mut self, call: &dyn Fn(&Client) -> Result<T, ClientError>) -> Result<T, NodesError> {
         let mut reasons = Vec::new();
         let mut is_any_unreachable = self.nodes.is_empty();
-        for turn in 0..if self.is_bound { self.nodes.len().min(1) } else { self.nodes.len() } {
-            let index = (self.current + turn) % self.nodes.len();
+        let count = if self.is_bound { 1 } else { self.nodes.len() };
+
+        for index in (0..self.nodes.len()).cycle().skip(self.current).take(count) {
             self.current = index;
             match self.check(index)?.and_then(|()| call(&self.nodes[index].client)) {
                 Ok(answer) => return Ok(answer),
