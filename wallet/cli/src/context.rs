@@ -226,6 +226,12 @@ impl Context {
         Ok(other)
     }
 
+    /// Those of the nodes that this wallet asks, as far as they are files.
+    pub(super) fn credentials_in_settings(&self) -> impl Iterator<Item = Auth> {
+        let entries = self.config.rpc.iter().filter(|_| self.config.light.is_empty()).cloned();
+        entries.filter_map(|it| it.cookie.map(Auth::CookieFile).or(Auth::given(it.token_file, it.certificate)))
+    }
+
     /// The settings to write beside a new wallet.
     pub fn new_config(&self) -> Config {
         let absolute = |name: &String| match Params::by_name(name) {

@@ -1,7 +1,7 @@
 //! The kinds of errors that `wallet` and `show` report to programs. The kind alone gives the exit code.
 //!
-//! Two errors have different kinds if a caller acts differently on them. There is no kind for all the rest, so a new
-//! family of errors needs a decision here.
+//! Two errors have different kinds if a caller acts differently on them. No kind means "any other error". But most errors
+//! of a family have the same kind, and a new member gets that one too, unless you name it here.
 
 use std::io::{self, ErrorKind};
 use std::process::ExitCode;
@@ -408,7 +408,9 @@ fn order_facts(error: &OrderError) -> Value {
     use OrderError::*;
 
     match error {
-        Different { txid, status, .. } | Ended { txid, status, .. } => json!({ "txid": txid, "status": status }),
+        Different { order, txid, status, .. } | Ended { order, txid, status, .. } => {
+            json!({ "order": order, "txid": txid, "status": status })
+        }
         Stopped { order, status } | Ambiguous { order, status } => json!({ "order": order, "status": status }),
         MaybePaid { order, txid } | MayConfirm { order, txid } => json!({ "order": order, "txid": txid }),
         NotStuck { order, txid, status } => json!({ "order": order, "txid": txid, "status": status }),

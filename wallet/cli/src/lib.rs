@@ -91,11 +91,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Err(error) => return wrong_usage(&error, &words),
     };
     let typed = context::command_with(context::wallet_named(&arguments.global), arguments.global.node.as_deref());
-    let credentials = context::typed_credentials(&arguments.global);
+    let mut credentials = context::typed_credentials(&arguments.global);
     let context = match local::context_for(&arguments.command, arguments.global, &Notices::default()) {
         Ok(context) => context,
         Err(error) => return kinds::report(&explain(&error, &typed, &words)),
     };
+    credentials.extend(context.credentials_in_settings());
 
     // Advice about an order names the wallet even if the owner did not.
     let advised = context.command();

@@ -71,12 +71,8 @@ impl PassphraseSource {
         self.read_or_ask(wallet, "give --passphrase-file FILE, or set TALLY_PASSPHRASE")
     }
 
-    /// The same for the wallet that `sweep` empties, which has an option of its own.
-    pub fn of_swept(&self, wallet: &Path) -> Result<Passphrase, ProgramError> {
-        self.read_or_ask(wallet, "give --from-passphrase-file FILE")
-    }
-
-    fn read_or_ask(&self, wallet: &Path, instead: &'static str) -> Result<Passphrase, ProgramError> {
+    /// `instead` says how to give it without a terminal.
+    pub fn read_or_ask(&self, wallet: &Path, instead: &'static str) -> Result<Passphrase, ProgramError> {
         if let Some(passphrase) = self.without_asking()? {
             return Ok(passphrase);
         }

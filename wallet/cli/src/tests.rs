@@ -98,14 +98,14 @@ fn hints_list_each_option_that_they_name() {
     let txid = Txid::ZERO;
     let order = OrderId(7);
     let purpose = || "rent".parse().unwrap();
-    let ended = |status| OrderError::Ended { purpose: purpose(), txid, status }.into();
+    let ended = |status| OrderError::Ended { purpose: purpose(), order: None, txid, status }.into();
     let ambiguous = OrderError::Ambiguous { order, status: Status::Pending };
 
     let cases: [(&str, WalletError); 12] = [
         ("purpose", ended(Status::Cancelled)),
         ("purpose", ended(Status::Cancelling)),
         ("purpose", ended(Status::Failed)),
-        ("purpose", OrderError::Different { purpose: purpose(), txid, status: Status::Paid }.into()),
+        ("purpose", OrderError::Different { purpose: purpose(), order: None, txid, status: Status::Paid }.into()),
         ("purpose", FileError::ReceiptsMissing { path: "w.receipts".into() }.into()),
         ("purpose", OrderError::PaidOtherwise { txid }.into()),
         ("again", OrderError::PaidOtherwise { txid }.into()),

@@ -110,25 +110,22 @@ pub enum Absence {
 
 #[derive(Debug)]
 pub enum Loss {
-    DoubleSpent {
-        by: Txid,
-    },
+    /// A node has this transaction, which conflicts with it.
+    DoubleSpent { by: Txid },
+    /// The owner has withdrawn it, and the node has dropped it.
     LeftMempool,
     /// Neither the node nor the wallet file has this merge any more.
     LeftChain,
     /// The wallet has signed or seen this transaction of its own, which would cancel it or pays the same. The node
     /// lacks that one too.
-    OnHold {
-        rival: Txid,
-    },
+    OnHold { rival: Txid },
     /// This later transaction of the wallet pays a recipient the same amount.
-    PaidOtherwise {
-        by: Txid,
-    },
+    PaidOtherwise { by: Txid },
     /// The local testnet has gone back, and not every node could be asked whether it has the transaction.
     Undone,
     /// It spends from a transaction that the wallet does not send again.
     ParentWithheld,
+    /// For example, a reorg has removed the reward that it spends.
     CoinMissing,
 }
 
@@ -167,7 +164,7 @@ pub enum Difference {
 /// What the owner can do about an order that has a setback.
 #[derive(Clone, Debug)]
 pub enum Advice {
-    /// Nothing speaks against another attempt.
+    /// The wallet knows of no other payment for this order.
     Retry { order: OrderRef },
     /// This transaction may have paid the order.
     CheckSubstitute { order: OrderRef, txid: Txid },
@@ -272,7 +269,7 @@ pub enum ProgressEvent {
 }
 
 /// Lets [`EventSink::emit`] take the events of each group.
-macro_rules! from_groups {
+macro_rules! impl_from {
     ($($variant:ident($group:ty)),+) => {$(
         impl From<$group> for WalletEvent {
             fn from(event: $group) -> WalletEvent {
@@ -282,5 +279,4 @@ macro_rules! from_groups {
     )+};
 }
 
-from_groups!(Payment(PaymentEvent), Channel(ChannelEvent), Source(SourceEvent));
-from_groups!(File(FileEvent), Progress(ProgressEvent));
+impl_from!(Payment(PaymentEvent), Channel(ChannelEvent), Source(SourceEvent), File(FileEvent), Progress(ProgressEvent));

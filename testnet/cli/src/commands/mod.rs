@@ -143,7 +143,7 @@ Examples:
   testnet mission                  list tasks to try, and check them
   testnet lab worlds               simulate 200 random networks with faults
 
-Exit codes: 0 done, 1 any other error, such as a failed lab, 2 wrong usage, 5 nodes do not run or do not answer.";
+Exit codes: 0 done, 1 any other error, such as a failed lab, 2 wrong usage, 3 not enough funds, 4 refused by a node, 5 nodes do not run or do not answer.";
 
 /// Run a whole Tallystick network on this machine: real nodes, real mining, wallets with coins
 #[derive(Debug, Parser)]

@@ -211,7 +211,7 @@ impl DumpRow {
     fn to_csv(&self, format: DumpFormat) -> String {
         let DumpRow { time, height, txid, amount, fee, balance, label, recipients, memo } = self;
         // Calc takes a time with a Z for text.
-        let time = if format == DumpFormat::Csv { time.to_iso() } else { time.to_string() };
+        let time = if format == DumpFormat::Csv { tally_present::date::iso(time.0) } else { time.to_string() };
         let number = |number: &dyn Display| match format {
             DumpFormat::SpreadsheetComma => number.to_string().replace('.', ","),
             _ => number.to_string(),

@@ -85,12 +85,11 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, online: &mut Onl
     let wallet = &online.wallet;
     let closed = Closed::read(path)?;
     network::check_mark(closed.mark(), &wallet.params)?;
-    let passphrase = match closed.is_encrypted() {
-        true => Some(PassphraseSource::new(options.from_passphrase_file.clone(), &context.notices).of_swept(path)?),
-        false => None,
-    };
+    let source = PassphraseSource::new(options.from_passphrase_file.clone(), &context.notices);
+    let passphrase = closed.is_encrypted().then(|| source.read_or_ask(path, "give --from-passphrase-file FILE"));
     let events = print_events(&context.notices, &command_for(path));
-    let other = Wallet::new(closed.open(passphrase.as_ref())?, wallet.params.clone(), events, CONTRACT_COMMANDS)?;
+    let file = closed.open(passphrase.transpose()?.as_ref())?;
+    let other = Wallet::new(file, wallet.params.clone(), events, CONTRACT_COMMANDS)?;
     check_other(&other.account, wallet)?;
 
     // `--background` does not apply to the other wallet.

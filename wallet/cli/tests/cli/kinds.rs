@@ -56,6 +56,27 @@ fn every_missing_file_has_the_same_kind() {
 }
 
 #[test]
+fn a_missing_token_in_the_settings_is_no_refusal() {
+    let (home, node, ..) = two_wallets("kinds");
+    let settings = format!("network = 'network.toml'\n[[rpc]]\nurl = '{}'\ntoken_file = 'absent'\n", node.url());
+    std::fs::write(home.path("alice.toml"), settings).unwrap();
+
+    assert_eq!(run(&home, "--wallet alice balance --json").error()["kind"], "file_missing");
+}
+
+#[test]
+fn a_taken_purpose_names_its_order() {
+    let (home, node, alice, bob) = two_wallets("kinds");
+    node.pay(&alice, TALLY, Some(40), false);
+    let first = run(&home, &format!("--wallet alice send {bob} 0.1 --purpose A --yes --json")).json();
+
+    let error = run(&home, &format!("--wallet alice send {bob} 0.2 --purpose A --yes --json")).error();
+    assert_eq!(error["kind"], "purpose_taken");
+    assert_eq!(error["order"], 1);
+    assert_eq!(error["txid"], first["txid"]);
+}
+
+#[test]
 fn a_refusal_names_the_code_and_the_rule() {
     let (home, node, alice, bob) = two_wallets("kinds");
     node.pay(&alice, TALLY, Some(40), false);

@@ -87,9 +87,9 @@ pub enum Step {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OrderError {
     #[error("'{purpose}' {} {txid}, to other recipients or with another amount: nothing was sent", done(*status))]
-    Different { purpose: Label, txid: Txid, status: Status },
+    Different { purpose: Label, order: Option<OrderId>, txid: Txid, status: Status },
     #[error("the order for '{purpose}' {} (transaction {txid}): nothing was sent", ended(*status))]
-    Ended { purpose: Label, txid: Txid, status: Status },
+    Ended { purpose: Label, order: Option<OrderId>, txid: Txid, status: Status },
     #[error("order {order} {}: nothing was sent", ended(*status))]
     Stopped { order: OrderId, status: Status },
     #[error(
@@ -184,11 +184,11 @@ impl Review<'_> {
         let Receipt { txid, status, .. } = receipt;
         let order = receipt.order.and_then(|id| self.book.order(id).ok());
         if status.is_stopped() || status == Status::Unknown && order.is_none() {
-            return Err(OrderError::Ended { purpose: purpose.clone(), txid, status });
+            return Err(OrderError::Ended { purpose: purpose.clone(), order: receipt.order, txid, status });
         }
         let may_change = matches!(status, Status::Paused | Status::Unsigned | Status::Failed);
         if receipt.digest != terms.digest && !may_change {
-            return Err(OrderError::Different { purpose: purpose.clone(), txid, status });
+            return Err(OrderError::Different { purpose: purpose.clone(), order: receipt.order, txid, status });
         }
 
         match order {

@@ -191,6 +191,11 @@ impl Condition {
     pub fn list(conditions: &[Condition], names: &KeyNames) -> String {
         conditions.iter().map(|condition| condition.text(names)).collect::<Vec<_>>().join("; ")
     }
+
+    /// Alternatives, each with all its conditions.
+    pub fn list_ways(ways: &[Vec<Condition>], names: &KeyNames) -> String {
+        Vec::from_iter(ways.iter().map(|way| Condition::list(way, names))).join("; or ")
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -294,11 +299,6 @@ impl UnixTime {
     pub fn now() -> UnixTime {
         let seconds = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |passed| passed.as_secs());
         UnixTime(u32::try_from(seconds).unwrap_or(u32::MAX))
-    }
-
-    /// `2026-11-21T03:46:49Z` (ISO 8601), for programs.
-    pub fn to_iso(self) -> String {
-        date::iso(self.0)
     }
 }
 

@@ -7,9 +7,9 @@ use tally_primitives::keys::{PublicKey, Signature};
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
-use tally_wallet_core::ledger::{CoinError, CoinStatus, OwnedCoin, Snapshot, sum};
+use tally_wallet_core::ledger::{CoinError, CoinStatus, KnownPolicy, OwnedCoin, Snapshot, sum};
 use tally_wallet_core::plan::{OtherKeys, key_input};
-use tally_wallet_core::policies::{AtHand, Condition, PolicyUseError, Way, keys_of, short_text, ways};
+use tally_wallet_core::policies::{AtHand, Condition, PolicyUseError, Way, keys_of, ways};
 
 use crate::payments::partial::PartialError;
 use crate::payments::{OwnKey, Result, SyncedState, Wallet, WalletError, WithheldCoins};
@@ -67,8 +67,8 @@ impl Funds {
 /// Coins that this wallet can spend alone: its own, or those of a policy.
 #[derive(Debug)]
 pub(crate) struct SpendableCoins {
-    /// The policy's name and text.
-    pub title: Option<String>,
+    /// `None` for the wallet's own coins.
+    pub policy: Option<KnownPolicy>,
     /// The coins that can be spent in the next block.
     pub coins: Vec<OwnedCoin>,
     /// The others, which cannot be spent now.
@@ -77,8 +77,8 @@ pub(crate) struct SpendableCoins {
     pub input_size: usize,
     /// The lock that receives the change: the policy, unless the change would have to wait there again.
     pub change_to: LockHash,
-    /// What others must add; `None` if this wallet can spend the coins alone.
-    pub missing: Option<String>,
+    /// What others must add, for each way of spending. Empty if this wallet can spend the coins alone.
+    pub missing: Vec<Vec<Condition>>,
     /// The keys of the policy; `None` for the wallet's own coins.
     pub signer: Option<OtherKeys>,
 }
@@ -87,12 +87,12 @@ impl SpendableCoins {
     /// The wallet's own coins that may be spent now.
     pub fn of_wallet(wallet: &mut Wallet, snapshot: &Snapshot) -> Result<SpendableCoins> {
         Ok(SpendableCoins {
-            title: None,
+            policy: None,
             coins: wallet.spendable(snapshot),
             withheld: wallet.withheld(snapshot),
             input_size: key_input(),
             change_to: wallet.change_lock()?,
-            missing: None,
+            missing: Vec::new(),
             signer: None,
         })
     }
@@ -110,7 +110,7 @@ impl SpendableCoins {
     ) -> Result<SpendableCoins> {
         let known = wallet.policy_named(name)?.clone();
         let own = wallet.own_keys(&keys_of(&known.policy).into_iter().collect())?;
-        let policy = known.policy;
+        let policy = known.policy.clone();
 
         let signature = |key: &PublicKey| own.contains_key(key).then(|| Signature::from_bytes([0; 64]));
         // What others must add after all own keys have signed. Time locks do not count.
@@ -121,15 +121,13 @@ impl SpendableCoins {
         let (alone, others): (Vec<Way>, Vec<Way>) =
             ways(&policy).into_iter().partition(|way| needs_others(way).is_empty());
 
-        let missing = alone.is_empty().then(|| {
-            let missing = others.iter().map(|way| Condition::list(&needs_others(way), &known.names));
-            missing.collect::<Vec<_>>().join("; or ")
-        });
-        if let Some(missing) = missing.clone().filter(|_| replaced.is_empty()) {
+        let missing = if alone.is_empty() { others.iter().map(needs_others).collect() } else { Vec::new() };
+        if alone.is_empty() && replaced.is_empty() {
+            let missing = Condition::list_ways(&missing, &known.names);
             return Err(PolicyUseError::NotAlone { name: name.to_owned(), missing }.into());
         }
 
-        let ways = if missing.is_none() { alone } else { others };
+        let ways = if alone.is_empty() { others } else { alone };
         let Funds { height: tip, coins, mut withheld } = Funds::find(wallet, synced, nodes, Some(&policy), replaced)?;
         let (way, open) = best_way(&policy, ways, &coins, tip.next())?;
         withheld.locked = sum(&coins).checked_sub(sum(&open)).unwrap_or_default();
@@ -145,7 +143,7 @@ impl SpendableCoins {
         let key = |(key, place): (PublicKey, OwnKey)| Ok((key, wallet.secret_key(place)?));
         let keys = own.into_iter().map(key).collect::<Result<_>>()?;
         Ok(SpendableCoins {
-            title: Some(format!("{name}: {}", short_text(&policy, &known.names))),
+            policy: Some(known),
             coins: open,
             withheld,
             input_size: way.input_size(&policy),

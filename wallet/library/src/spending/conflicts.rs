@@ -28,7 +28,7 @@ impl Conflicts {
     }
 
     /// If the usual choice of coins does not conflict with these orders, some coins are prescribed.
-    pub fn select_coins(
+    pub fn plan(
         &self,
         online: &mut OnlineWallet,
         synced: &SyncedState,

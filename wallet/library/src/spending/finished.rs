@@ -8,7 +8,7 @@ use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_rpc::address::AddressUtxo;
-use tally_wallet_core::orders::{Answer, Command, Fate};
+use tally_wallet_core::orders::{Answer, Circumstances, Command, Fate};
 
 use super::warnings::NewTransaction;
 use super::{Removal, Warning};
@@ -30,9 +30,8 @@ pub struct FinishedTransaction<'a> {
 }
 
 pub enum Delivery {
-    Sent {
-        replaced: Vec<Txid>,
-    },
+    /// A node has it, in place of these unconfirmed payments.
+    Sent { replaced: Vec<Txid> },
     /// Two equal payments that were prepared with the same coins are one transaction.
     AlreadyConfirmed,
 }
@@ -103,8 +102,8 @@ impl FinishedTransaction<'_> {
         let removal = Removal::find(online, synced, &replaced, &coins)?;
 
         let terms = online.wallet.terms_of(transaction);
-        let command = Command::Broadcast { terms: terms.clone(), displaces };
-        let attempt = synced.prepare(online, command, transaction.clone(), &synced.coins_of(transaction))?;
+        let signed = synced.signed_now(Command::Broadcast { terms: terms.clone(), displaces }, transaction.clone());
+        let attempt = synced.prepare(online, signed, Circumstances::default(), &synced.coins_of(transaction))?;
         synced.try_out(&attempt, |synced, order| {
             warn(&Warning::of_removal(synced, &removal, &replaced, |_| false));
 

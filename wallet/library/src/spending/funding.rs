@@ -4,7 +4,7 @@
 use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
-use tally_wallet_core::orders::Command;
+use tally_wallet_core::orders::{Circumstances, Command};
 use tally_wallet_core::plan::{DEFAULT_MAX_FEE, FeeLimit, Recipient, Request, SendAmount};
 
 use super::pricing::{DEFAULT_BLOCKS, Pricing};
@@ -56,8 +56,9 @@ impl OnlineWallet {
     ) -> Result<Transaction> {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
-        let command = Command::Fund { terms: self.wallet.terms_of(&funding), contract };
-        let attempt = synced.prepare(self, command, funding.clone(), &synced.coins_of(&funding))?;
+        let signed =
+            synced.signed_now(Command::Fund { terms: self.wallet.terms_of(&funding), contract }, funding.clone());
+        let attempt = synced.prepare(self, signed, Circumstances::default(), &synced.coins_of(&funding))?;
         synced.send_out(self, attempt)?;
         Ok(funding)
     }

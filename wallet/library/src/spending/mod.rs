@@ -26,7 +26,7 @@
 //! | `removal` | the later payments that a replacement removes |
 //! | `warnings` | what a transaction may do against its owner's intention |
 //! | `plan` | [`Plan`], and its comparison with the other orders |
-//! | `find_order`, `select_coins`, `labels`, `sending` | the steps |
+//! | `find_order`, `labels`, `select_coins`, `sending` | the steps |
 //! | `fee_bumping` | plans that replace a payment (RBF) or speed it up (CPFP) |
 //! | `transfers`, `sweep` | plans that pay this wallet itself: its own small coins, or the coins of other keys |
 //! | `funding` | the payment into a swap or channel |

@@ -59,7 +59,7 @@ impl OnlineWallet {
             input_size,
             ..Request::all_to(change.hash(), pricing.usual().rate, limit)
         };
-        let planned = conflicts.select_coins(self, &synced, pricing, request, &coins);
+        let planned = conflicts.plan(self, &synced, pricing, request, &coins);
         let PricedPayment { payment, price } = planned.map_err(|error| error.with_withheld(withheld))?;
 
         let OnlineWallet { wallet, nodes } = self;

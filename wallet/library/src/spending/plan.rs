@@ -7,10 +7,10 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, FeeRate};
-use tally_wallet_core::ledger::{Label, OwnedCoin};
+use tally_wallet_core::ledger::{ChangeSet, KnownPolicy, Label, OwnedCoin};
 use tally_wallet_core::orders::{Circumstances, Command, OrderId, Signed};
 use tally_wallet_core::plan::{Payment, Signer};
-use tally_wallet_core::policies::UnixTime;
+use tally_wallet_core::policies::{Condition, UnixTime};
 
 use super::coins::SpendableCoins;
 use super::pricing::{Price, PricedPayment};
@@ -30,11 +30,13 @@ pub struct Plan {
     /// Those of them that the wallet then makes again, parents first.
     pub remakes: Vec<Remake>,
     pub warnings: Vec<Warning>,
-    /// The conditions of its policy that others must meet.
-    pub missing: Option<String>,
-    /// `None` for the wallet's own coins.
+    /// The policy that pays; `None` for the wallet's own coins.
+    pub policy: Option<KnownPolicy>,
+    /// The conditions of that policy that others must meet, for each way of spending.
+    pub missing: Vec<Vec<Condition>>,
     pub(super) keys: Option<Rc<dyn Signer>>,
-    /// Without its signatures. `None` for transfers and fundings, which have no earlier orders to be compared with.
+    pub(super) circumstances: Circumstances,
+    /// Without its signatures. `None` for transfers and fundings, which [`LockedWallet::store`] does not take.
     pub(super) attempt: Option<NewAttempt>,
 }
 
@@ -57,10 +59,7 @@ pub enum PlanKind {
 pub struct PaymentDetails {
     /// In the order of the amounts.
     pub payees: Vec<Payee>,
-    pub label: Option<Label>,
-    /// The name and the text of the policy that pays.
-    pub policy: Option<String>,
-    /// Whether the change goes to this wallet, because it would have to wait again under that policy.
+    /// Whether the change goes to this wallet, because it would have to wait again under its policy.
     pub change_leaves_policy: bool,
     /// The amounts to the wallet's own addresses.
     pub to_self: Amount,
@@ -69,6 +68,8 @@ pub struct PaymentDetails {
     pub earlier: Option<EarlierPayment>,
     /// When the recipients were paid before, unless there is an `earlier` payment.
     pub paid_before: BTreeMap<LockHash, UnixTime>,
+    pub(super) label: Option<Label>,
+    pub(super) address_labels: ChangeSet,
 }
 
 /// A transaction that cannot confirm together with the new one.
@@ -101,15 +102,18 @@ impl Plan {
             removal: Removal::default(),
             remakes: Vec::new(),
             warnings: Vec::new(),
-            missing: None,
+            policy: None,
+            missing: Vec::new(),
             keys: None,
+            circumstances: Circumstances::default(),
             attempt: None,
         }
     }
 
     /// For a plan that spends these coins, which may be those of a policy.
-    pub(super) fn signed_like(self, spendable: SpendableCoins) -> Plan {
-        Plan { keys: spendable.signer.map(|keys| Rc::new(keys) as _), missing: spendable.missing, ..self }
+    pub(super) fn with_keys_of(self, spendable: SpendableCoins) -> Plan {
+        let SpendableCoins { policy, missing, signer, .. } = spendable;
+        Plan { policy, missing, keys: signer.map(|keys| Rc::new(keys) as _), ..self }
     }
 
     /// Whether the transaction stays unsigned, because this wallet only watches, or because others must sign too.
@@ -149,15 +153,10 @@ impl Plan {
 impl LockedWallet {
     /// The last step of planning: fetches the transaction's ancestors, and finds out what it does to the wallet's
     /// orders. Fails if they forbid it.
-    pub(super) fn compare_with_orders(
-        &mut self,
-        mut plan: Plan,
-        command: Command,
-        agreed: Circumstances,
-    ) -> Result<Plan> {
+    pub(super) fn compare_with_orders(&mut self, mut plan: Plan, command: Command) -> Result<Plan> {
         let transaction = plan.payment.unsigned(plan.signer(&self.online.wallet))?;
         let coins: BTreeSet<OutPoint> = plan.payment.spent.iter().map(|coin| coin.outpoint).collect();
-        let is_draft = !self.online.wallet.account.can_sign() || plan.missing.is_some();
+        let is_draft = !self.online.wallet.account.can_sign() || !plan.missing.is_empty();
         plan.warnings.extend(plan.price.held_back(&plan.payment, &mut self.online.nodes).map(Warning::HeldBack));
 
         let replaced = plan.replaces().map_or_else(|| replaced_by(&self.synced, &coins), |original| vec![original]);
@@ -166,11 +165,10 @@ impl LockedWallet {
             plan.remakes = self.find_remakes(&plan.removal, &command);
         }
 
-        let mut attempt = self.synced.prepare(&mut self.online, command, transaction, &plan.payment.spent)?;
-        attempt.signed = Signed { fee: plan.payment.fee, max_to: plan.payment.max_to, is_draft, ..attempt.signed };
-        let to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
-        attempt.circumstances =
-            Circumstances { earlier_payments: attempt.circumstances.earlier_payments, to_pay_again, ..agreed };
+        let Payment { fee, max_to, .. } = plan.payment;
+        let signed = Signed { fee, max_to, is_draft, ..self.synced.signed_now(command, transaction) };
+        plan.circumstances.to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
+        let attempt = self.synced.prepare(&mut self.online, signed, plan.circumstances.clone(), &plan.payment.spent)?;
 
         let warnings = self.synced.try_out(&attempt, |synced, order| {
             let mut warnings = Warning::of_removal(synced, &plan.removal, &replaced, |txid| plan.makes_again(txid));

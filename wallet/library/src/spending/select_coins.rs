@@ -15,6 +15,7 @@ use tally_wallet_core::plan::{Parents, Payment, Request};
 
 use super::coins::SpendableCoins;
 use super::conflicts::Conflicts;
+use super::labels::address_labels;
 use super::pricing::{PricedPayment, Pricing};
 use super::{
     EarlierPayment, FeeRequest, Instruction, LockedWallet, Payee, PaymentDetails, Plan, PlanKind, UnpaidOrder,
@@ -38,7 +39,9 @@ impl LockedWallet {
             }
         }
 
-        self.select_coins(instruction, request, order, choice)
+        let plan = self.select_coins(instruction, &request, order, choice)?;
+        let command = command_for(order, request, &plan.payment);
+        self.compare_with_orders(plan, command)
     }
 
     /// Plans another attempt of an order, within what its owner has agreed to when they made it.
@@ -48,19 +51,20 @@ impl LockedWallet {
         let request = self.synced.review().request_of(order);
 
         let instruction = instruction_of(&self.online.wallet, &request, fee);
-        let plan = self.select_coins(instruction, request, UnpaidOrder::Existing(id), CoinChoice::AsBefore)?;
+        let plan = self.select_coins(instruction, &request, UnpaidOrder::Existing(id), CoinChoice::AsBefore)?;
 
         // The order's limit does not replace the usual ones: it was meant for the fees of that time.
-        match max_fee.filter(|limit| plan.payment.fee > *limit) {
-            Some(limit) => Err(WalletError::FeeAboveOrderLimit { order: id, fee: plan.payment.fee, limit }),
-            None => Ok(plan),
+        if let Some(limit) = max_fee.filter(|limit| plan.payment.fee > *limit) {
+            return Err(WalletError::FeeAboveOrderLimit { order: id, fee: plan.payment.fee, limit });
         }
+        let command = command_for(UnpaidOrder::Existing(id), request, &plan.payment);
+        self.compare_with_orders(plan, command)
     }
 
     fn select_coins(
         &mut self,
         instruction: Instruction,
-        request: SendRequest,
+        request: &SendRequest,
         order: UnpaidOrder,
         choice: CoinChoice,
     ) -> Result<Plan> {
@@ -68,7 +72,7 @@ impl LockedWallet {
 
         // 1. Find the earlier attempts, if there are any. The new transaction must conflict with them, so that only one can
         // confirm.
-        let earlier = EarlierAttempts::find(synced, order, choice, &request)?;
+        let earlier = EarlierAttempts::find(synced, order, choice, request)?;
 
         // 2. Ask the node for a fee rate, unless the owner has named one.
         let mut pricing = Pricing::ask(instruction.fee, &mut online.nodes)?;
@@ -84,13 +88,13 @@ impl LockedWallet {
         };
 
         // 4. Choose coins that cover the amounts and the fee. The rest returns as change.
-        let priced = self.choose_coins(&instruction, &request, &earlier, &mut spendable, pricing)?;
+        let priced = self.choose_coins(&instruction, request, &earlier, &mut spendable, pricing)?;
 
         // 5. Note what the owner should know, and what they agree to for later attempts.
-        let agreed = Circumstances { coins: choice, max_fee: instruction.fee.max_fee, ..Circumstances::default() };
+        let circumstances =
+            Circumstances { coins: choice, max_fee: instruction.fee.max_fee, ..Circumstances::default() };
         let details = self.describe(instruction, &priced.payment, &earlier, &spendable);
-        let command = command_for(order, request, &priced.payment);
-        self.compare_with_orders(Plan::new(PlanKind::Payment(details), priced).signed_like(spendable), command, agreed)
+        Ok(Plan { circumstances, ..Plan::new(PlanKind::Payment(details), priced).with_keys_of(spendable) })
     }
 
     fn choose_coins(
@@ -120,22 +124,24 @@ impl LockedWallet {
         };
 
         let Some(agreed) = &earlier.agreed else {
-            let planned = earlier.conflicts.select_coins(online, synced, pricing, target, &spendable.coins);
+            let planned = earlier.conflicts.plan(online, synced, pricing, target, &spendable.coins);
             return planned.map_err(|error| error.with_withheld(spendable.withheld));
         };
         let own_order = Conflicts { cancelled: Vec::new(), own: Some(agreed.order.id()) };
-        let planned = own_order.select_coins(online, synced, pricing, target, &[]);
+        let planned = own_order.plan(online, synced, pricing, target, &[]);
         planned.map_err(|error| if error.lacks_funds() { agreed.refusal("they are not enough now") } else { error })
     }
 
     fn describe(
-        &self,
+        &mut self,
         instruction: Instruction,
         payment: &Payment,
         earlier: &EarlierAttempts,
         spendable: &SpendableCoins,
     ) -> PaymentDetails {
-        let wallet = &self.online.wallet;
+        let OnlineWallet { wallet, nodes } = &mut self.online;
+        let address_labels =
+            history::relabel_addresses(wallet, &self.synced, nodes, address_labels(&instruction.payees));
         let left = left_by_max(payment, &instruction, earlier, spendable);
         let payees = instruction.payees;
         let own = payees.iter().zip(&payment.amounts).filter(|(payee, _)| wallet.is_mine(&payee.address.lock));
@@ -145,8 +151,6 @@ impl LockedWallet {
         let locks = Vec::from_iter(payees.iter().map(|payee| payee.address.lock));
 
         PaymentDetails {
-            label: instruction.label,
-            policy: spendable.title.clone(),
             change_leaves_policy: payment.change.is_some() && spendable.signer.is_some() && !spendable.keeps_change(),
             to_self: saturating_sum(own.map(|(_, amount)| *amount)),
             left,
@@ -155,6 +159,8 @@ impl LockedWallet {
                 Some(_) => BTreeMap::new(),
                 None => history::paid_before(wallet, &self.synced, &locks),
             },
+            label: instruction.label,
+            address_labels,
             payees,
         }
     }

@@ -7,7 +7,7 @@ use tally_wallet_core::orders::{Order, OrderError, OrderId, Status};
 use super::{LockedWallet, Plan};
 use crate::events::WalletEvent;
 use crate::payments::partial::PartialTransaction;
-use crate::payments::{Result, StoredAttempt, SyncedState, Wallet, WalletError, transfer_command};
+use crate::payments::{Result, StoredAttempt, SyncedState, Wallet, WalletError};
 
 /// A transaction that is only in memory.
 pub struct SignedPayment {
@@ -60,7 +60,7 @@ impl LockedWallet {
     /// Whether the caller must ask the owner before [`Self::approve`]. A wallet that only watches signs nothing and sends
     /// nothing.
     pub fn needs_consent(&self, plan: &Plan) -> bool {
-        self.consent.is_pending() && (!plan.is_draft() || plan.missing.is_some())
+        self.consent.is_pending() && (!plan.is_draft() || !plan.missing.is_empty())
     }
 
     /// Call this once the owner has agreed. A transaction that others must sign too gets this wallet's signatures only now.
@@ -77,27 +77,20 @@ impl LockedWallet {
             self.synced.try_out(attempt, check).flatten()?;
         }
 
-        if let Some(partial) = partial.as_mut().filter(|_| plan.missing.is_some()) {
+        if let Some(partial) = partial.as_mut().filter(|_| !plan.missing.is_empty()) {
             self.online.wallet.sign_partial(partial)?;
         }
         Ok(ApprovedPayment(signed))
     }
 
     /// Adds the transaction to its order, and writes the wallet file. If the program crashes from here on, or the node's
-    /// answer gets lost, the next sync sends this same transaction again.
+    /// answer gets lost, the next sync sends this same transaction again. Transfers take [`Self::send_transfers`].
     pub fn store(&mut self, approved: ApprovedPayment) -> Result<StoredPayment> {
         let ApprovedPayment(signed) = approved;
-        let SignedPayment { plan, transaction, .. } = &signed;
+        let mut new = signed.plan.attempt.clone().expect("`send_transfers` stores transfers");
+        new.signed.stored.transaction = signed.transaction.clone();
 
-        let mut new = match plan.attempt.clone() {
-            Some(planned) => planned,
-            None => {
-                self.synced.prepare(&mut self.online, transfer_command(), transaction.clone(), &plan.payment.spent)?
-            }
-        };
-        new.signed.stored.transaction = transaction.clone();
-
-        let labels = self.labels_of(plan, transaction.txid());
+        let labels = signed.plan.labels(signed.transaction.txid());
         let attempt = self.synced.store_attempt(&mut self.online.wallet, new, labels)?;
         Ok(StoredPayment { signed, attempt })
     }

@@ -7,6 +7,7 @@ use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 use tally_wallet_core::ledger::saturating_sum;
 use tally_wallet_core::orders::{Order, OrderId, Receipt, Status};
+use tally_wallet_core::policies::Condition;
 use tally_wallet_library::payments::{SyncedState, WalletError};
 use tally_wallet_library::sources::NodesError;
 use tally_wallet_library::spending::{LockedWallet, PlanKind, Remake, SentPayment, SignedPayment};
@@ -121,6 +122,7 @@ impl Report {
     fn of(signed: &SignedPayment) -> Report {
         let SignedPayment { plan, transaction, partial } = signed;
         let left = if let PlanKind::Payment(details) = &plan.kind { details.left.as_ref() } else { None };
+        let shared_policy = plan.policy.as_ref().filter(|_| !plan.missing.is_empty());
 
         Report {
             replaces: plan.replaces(),
@@ -128,7 +130,7 @@ impl Report {
             drops: plan.removal.payments(),
             hex: plan.is_draft().then(|| hex::encode(encode::encode(transaction))),
             partial: partial.as_ref().map(|partial| partial.to_text()),
-            missing: plan.missing.clone(),
+            missing: shared_policy.map(|policy| Condition::list_ways(&plan.missing, &policy.names)),
             signed: !plan.is_draft(),
             ..Report::new(transaction.txid(), plan.payment.fee, plan.payment.size)
         }

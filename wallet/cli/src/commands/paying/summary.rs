@@ -9,6 +9,7 @@ use tally_primitives::units::Amount;
 use tally_process::terminal::has_unicode;
 use tally_wallet_core::ledger::{OwnedCoin, saturating_sum};
 use tally_wallet_core::plan::Payment;
+use tally_wallet_core::policies::short_text;
 use tally_wallet_library::payments::WithheldSum;
 use tally_wallet_library::spending::{
     EarlierPayment, NEXT_BLOCK, Payee, PaymentDetails, Plan, PlanKind, Price, RateSource, Removed,
@@ -21,7 +22,7 @@ use crate::table::shorten_id;
 
 pub(super) fn question(plan: &Plan) -> &'static str {
     match plan.kind {
-        _ if plan.missing.is_some() => "Sign it for the others?",
+        _ if !plan.missing.is_empty() => "Sign it for the others?",
         PlanKind::Bump { .. } => "Replace it?",
         PlanKind::Cancellation { is_child_only: true, .. } => "Replace only this transfer?",
         PlanKind::Cancellation { .. } => "Cancel the payment?",
@@ -75,9 +76,9 @@ pub(super) fn of(context: &Context, plan: &Plan) -> String {
 }
 
 fn payment_lines(plan: &Plan, details: &PaymentDetails, names: &Names) -> Vec<String> {
-    let PaymentDetails { payees, policy, left, .. } = details;
+    let PaymentDetails { payees, left, .. } = details;
     let mut lines = vec![headline(names, &plan.payment, payees)];
-    lines.extend(policy.iter().map(|policy| format!("From {policy}")));
+    lines.extend(plan.policy.iter().map(|it| format!("From {}: {}", it.name, short_text(&it.policy, &it.names))));
 
     let addresses: Vec<Address> = payees.iter().map(|payee| payee.address.clone()).collect();
     lines.extend(draw(plan, &addresses, names));

@@ -117,6 +117,6 @@ fn dates() {
     ];
     for (seconds, text) in table {
         assert_eq!(UnixTime(seconds).to_string(), text);
-        assert_eq!(UnixTime(seconds).to_iso(), format!("{}T{}Z", &text[..10], &text[11..]));
+        assert_eq!(tally_present::date::iso(seconds), format!("{}T{}Z", &text[..10], &text[11..]));
     }
 }

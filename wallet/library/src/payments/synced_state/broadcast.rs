@@ -60,22 +60,23 @@ impl StoredAttempt {
 }
 
 impl LockedState {
-    /// Asks the node for what an order must remember from its beginning. `spent` has the coins of the attempt's inputs, as
-    /// far as they are known.
+    pub(crate) fn signed_now(&self, command: Command, transaction: Transaction) -> Signed {
+        Signed::new(command, transaction, UnixTime::now(), self.snapshot.height)
+    }
+
+    /// Completes an attempt with what only the node knows, and its order must remember. `spent` has the coins of its
+    /// inputs, as far as they are known.
     pub(crate) fn prepare(
         &mut self,
         online: &mut OnlineWallet,
-        command: Command,
-        transaction: Transaction,
+        mut signed: Signed,
+        mut circumstances: Circumstances,
         spent: &[OwnedCoin],
     ) -> Result<NewAttempt> {
         let OnlineWallet { wallet, nodes } = online;
         self.fetch_ancestors(wallet.ledger(), nodes, spent)?.add_to(&mut self.synced.book, &mut self.synced.view)?;
-
-        let mut signed = Signed::new(command, transaction, UnixTime::now(), self.snapshot.height);
         signed.stored.reward = newest_reward(nodes, spent, self.snapshot.height)?;
 
-        let mut circumstances = Circumstances::default();
         if let Command::Begin { wish: SendRequest { terms, .. }, .. } | Command::Broadcast { terms, .. } =
             &signed.command
         {
@@ -166,7 +167,8 @@ impl LockedState {
                 let effects = self.store_batch(online, &transfers[..count])?;
                 self.send_batch(online, effects, on_accepted)?;
             } else {
-                let new = self.prepare(online, transfer_command(), transaction.clone(), &payment.spent)?;
+                let signed = self.signed_now(transfer_command(), transaction.clone());
+                let new = self.prepare(online, signed, Circumstances::default(), &payment.spent)?;
                 self.send_out(online, new)?;
                 on_accepted();
             }

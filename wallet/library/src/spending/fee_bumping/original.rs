@@ -4,7 +4,7 @@
 use tally_primitives::hash::{LockHash, Txid};
 use tally_wallet_core::ledger::{OwnedCoin, spends};
 use tally_wallet_core::orders::{Command, Order};
-use tally_wallet_core::plan::{FeeLimit, Request, ToBeat, plan_replacement};
+use tally_wallet_core::plan::{self, FeeLimit, Request, ToBeat};
 
 use super::unconfirmed::WaitingPayment;
 use crate::payments::{OnlineWallet, Result, SyncedState, WaitingError, lock_of};
@@ -29,7 +29,7 @@ pub struct Original {
 }
 
 impl LockedWallet {
-    /// Finds a payment, its order, its coins, and the fees that a replacement must outbid.
+    /// Finds a payment, its coins, and the fees that a replacement must outbid. If it has no order, it gets one.
     pub fn find_original(&mut self, txid: Txid) -> Result<Original> {
         let payment = WaitingPayment::find(&mut self.online, &self.synced, txid)?;
         payment.find_or_add_order(&self.online.wallet, &mut self.synced)?;
@@ -37,11 +37,16 @@ impl LockedWallet {
     }
 
     /// The replacement joins the order of the original. A fee bump of a cancellation is a cancellation too.
-    pub(super) fn replace(&mut self, original: Original, kind: PlanKind, priced: PricedPayment) -> Result<Plan> {
+    pub(super) fn plan_replacement(
+        &mut self,
+        original: Original,
+        kind: PlanKind,
+        priced: PricedPayment,
+    ) -> Result<Plan> {
         let order = original.payment.find_or_add_order(&self.online.wallet, &mut self.synced)?;
         let cancels = original.is_cancellation || matches!(kind, PlanKind::Cancellation { .. });
         let command = if cancels { Command::Cancel(order) } else { Command::Bump(order) };
-        self.compare_with_orders(Plan::new(kind, priced).signed_like(original.spendable), command, Default::default())
+        self.compare_with_orders(Plan::new(kind, priced).with_keys_of(original.spendable), command)
     }
 }
 
@@ -85,7 +90,7 @@ impl Original {
         let price = pricing.usual();
 
         let request = Request { rate: price.rate, limit: FeeLimit::NONE, ..request.clone() };
-        let (payment, least) = plan_replacement(&request, coins, &self.to_beat)?;
+        let (payment, least) = plan::plan_replacement(&request, coins, &self.to_beat)?;
         if least == price.rate {
             return Ok(PricedPayment { payment, price });
         }

@@ -61,7 +61,7 @@ impl LockedWallet {
             return Ok(None);
         };
         let plan = self.plan_retry(remake.order, fee)?;
-        if plan.missing.is_some() {
+        if !plan.missing.is_empty() {
             return Ok(None);
         }
         report(RemakeEvent::Warnings(&plan.warnings));

@@ -11,10 +11,8 @@ use crate::spending::{FeeRequest, Payer, Removal, Removed};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remedy {
     /// `from_payment` says that only a recipient's amount can pay the higher fee.
-    Bump {
-        txid: Txid,
-        from_payment: bool,
-    },
+    Bump { txid: Txid, from_payment: bool },
+    /// A new child of this transaction pays for it.
     SpeedUp(Txid),
 }
 

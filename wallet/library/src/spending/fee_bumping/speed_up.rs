@@ -42,7 +42,7 @@ impl LockedWallet {
             unsent_order: unsent_order.map(Order::id),
             added: added_coins(&child.payment, |coin| coin.txid == txid),
         };
-        self.compare_with_orders(Plan::new(kind, child), transfer_command(), Default::default())
+        self.compare_with_orders(Plan::new(kind, child), transfer_command())
     }
 
     fn plan_child(

@@ -12,7 +12,7 @@ use tally_rpc::mempool::MempoolEntry;
 use tally_wallet_library::contracts::channel::{
     ChannelState, ChannelStep, ChannelWait, OpenChannel, Side, Terms, Wish, next_step,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, Rival, closing_blocks};
+use tally_wallet_library::contracts::{ContractError, ContractView, closing_blocks};
 use tally_wallet_library::files::replace::FileLock;
 use tally_wallet_library::files::state_file::StateFile;
 use tally_wallet_library::sources::NodesError;
@@ -344,16 +344,12 @@ impl Channel<'_> {
     /// Sends the payer's last transaction, or replaces it by one with a higher fee.
     pub fn take_back(&mut self, view: &ContractView) -> Result<ShownChannel> {
         let online = self.wallet.online()?;
-        let taking = match online.own_waiting(view)? {
-            Some((_, taking)) => taking,
-            None => view.refund(self.file.state.channel.terms.capacity),
+        let (waiting, taking) = match online.own_waiting(view)? {
+            Some((waiting, taking)) => (Some(waiting), taking),
+            None => (None, view.refund(self.file.state.channel.terms.capacity)),
         };
         let last = online.take_out(&mut self.file, |state| &mut state.last, &taking)?;
-        let waiting = match taking.rival {
-            Some(Rival::Own(waiting, _)) => Some(waiting),
-            _ => None,
-        };
-        let txid = last.map(|last| last.txid()).or(waiting);
+        let txid = last.or(waiting).map(|last| last.txid());
         Ok(ShownChannel { paid: Amount::ZERO, ..self.shown("refunding", taking.tip, txid)? })
     }
 
