@@ -102,7 +102,7 @@ impl FinishedTransaction<'_> {
         let removal = Removal::find(online, synced, &replaced, &coins)?;
 
         let terms = online.wallet.terms_of(transaction);
-        let signed = synced.signed_now(Command::Broadcast { terms: terms.clone(), displaces }, transaction.clone());
+        let signed = synced.dated_now(Command::Broadcast { terms: terms.clone(), displaces }, transaction.clone());
         let attempt = synced.prepare(online, signed, Circumstances::default(), &synced.coins_of(transaction))?;
         synced.try_out(&attempt, |synced, order| {
             warn(&Warning::of_removal(synced, &removal, &replaced, |_| false));

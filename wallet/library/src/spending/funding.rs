@@ -57,7 +57,7 @@ impl OnlineWallet {
         let funding = synced.planned_version(&funding.txid()).unwrap_or(funding).clone();
 
         let signed =
-            synced.signed_now(Command::Fund { terms: self.wallet.terms_of(&funding), contract }, funding.clone());
+            synced.dated_now(Command::Fund { terms: self.wallet.terms_of(&funding), contract }, funding.clone());
         let attempt = synced.prepare(self, signed, Circumstances::default(), &synced.coins_of(&funding))?;
         synced.send_out(self, attempt)?;
         Ok(funding)

@@ -166,7 +166,7 @@ impl LockedWallet {
         }
 
         let Payment { fee, max_to, .. } = plan.payment;
-        let signed = Signed { fee, max_to, is_draft, ..self.synced.signed_now(command, transaction) };
+        let signed = Signed { fee, max_to, is_draft, ..self.synced.dated_now(command, transaction) };
         plan.circumstances.to_pay_again = plan.remakes.iter().map(|remake| remake.removed.txid).collect();
         let attempt = self.synced.prepare(&mut self.online, signed, plan.circumstances.clone(), &plan.payment.spent)?;
 

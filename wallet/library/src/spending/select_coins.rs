@@ -1,6 +1,6 @@
-//! Step 2 of a payment: `select_coins` has its steps. The algorithm is in [`tally_wallet_core::selection`]. Two layers
-//! around it may ask it again: `conflicts` adds coins that conflict with earlier attempts, and `pricing` the fee for
-//! unconfirmed parents.
+//! Step 2 of a payment: `select_coins` has its steps. The algorithm is [`select`](tally_wallet_core::selection::select).
+//! Two layers around it may ask it again: `Conflicts::plan` adds coins that conflict with earlier attempts, and below it
+//! `Pricing::plan` adds the fee for unconfirmed parents.
 
 use std::collections::BTreeMap;
 

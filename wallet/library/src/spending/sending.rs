@@ -83,8 +83,10 @@ impl LockedWallet {
         Ok(ApprovedPayment(signed))
     }
 
-    /// Adds the transaction to its order, and writes the wallet file. If the program crashes from here on, or the node's
-    /// answer gets lost, the next sync sends this same transaction again. Transfers take [`Self::send_transfers`].
+    /// Adds the transaction to its order, which is then in doubt, and writes the wallet file. If the program crashes from
+    /// here on, or the node's answer gets lost, the next sync sends this same transaction again.
+    ///
+    /// Transfers take [`Self::send_transfers`] instead.
     pub fn store(&mut self, approved: ApprovedPayment) -> Result<StoredPayment> {
         let ApprovedPayment(signed) = approved;
         let mut new = signed.plan.attempt.clone().expect("`send_transfers` stores transfers");

@@ -8,10 +8,10 @@
 //! | `ancestors` | fetches the ancestors of a new transaction |
 //! | `merges` | which large transactions the book need not keep |
 //! | `locked` | [`LockedState`]: the same value with the wallet's lock, which can change and store the orders |
-//! | `broadcast` | its steps for a transaction: add it to its order, store it, and broadcast it |
+//! | `attempts` | its steps for a transaction: add it to its order, store it, and broadcast it |
 
 mod ancestors;
-mod broadcast;
+mod attempts;
 mod local_testnet;
 mod locked;
 mod merges;
@@ -30,8 +30,8 @@ use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};
 use crate::events::Advice;
 
-pub(super) use broadcast::Refusals;
-pub(crate) use broadcast::{NewAttempt, StoredAttempt, transfer_command};
+pub(super) use attempts::Refusals;
+pub(crate) use attempts::{NewAttempt, StoredAttempt, transfer_command};
 pub use locked::{LockedState, note_interrupted_wait};
 pub(super) use observe::observe;
 

@@ -21,7 +21,7 @@ impl LockedWallet {
         let recipients = original.recipients(original.change_lock(wallet)?);
         let recipients = recipients.iter().map(|recipient| wallet.address_to(recipient.to)).collect();
         let kind = PlanKind::Bump { original: txid, old_rate: original.to_beat.rate, recipients };
-        self.plan_replacement(original, kind, priced)
+        self.join_order(original, kind, priced)
     }
 }
 

@@ -92,7 +92,7 @@ impl LockedWallet {
             is_back_to_policy: spendable.keeps_change(),
             added: added_coins(&priced.payment, |coin| spends(&payment.transaction, coin)),
         };
-        self.plan_replacement(original, kind, priced)
+        self.join_order(original, kind, priced)
     }
 
     /// `typed` is the attempt that the owner has named.

@@ -4,7 +4,7 @@
 use tally_primitives::hash::{LockHash, Txid};
 use tally_wallet_core::ledger::{OwnedCoin, spends};
 use tally_wallet_core::orders::{Command, Order};
-use tally_wallet_core::plan::{self, FeeLimit, Request, ToBeat};
+use tally_wallet_core::plan::{FeeLimit, Request, ToBeat, plan_replacement};
 
 use super::unconfirmed::WaitingPayment;
 use crate::payments::{OnlineWallet, Result, SyncedState, WaitingError, lock_of};
@@ -21,8 +21,8 @@ pub struct Original {
     pub(super) to_beat: ToBeat,
     /// The coins that a replacement may add, and the keys for all its coins.
     pub(super) spendable: SpendableCoins,
-    /// The coins that the payment spends. A replacement spends all of them. One would exclude this payment, but not an
-    /// earlier one that it has replaced: `bump` may have added that very coin.
+    /// The coins that the payment spends. A replacement spends all of them. With only one, it might not conflict with an
+    /// earlier attempt, because `bump` may have added that very coin.
     pub(super) spent: Vec<OwnedCoin>,
     /// The recipient who has got what was left (`max`).
     pub(super) max_to: Option<LockHash>,
@@ -37,12 +37,7 @@ impl LockedWallet {
     }
 
     /// The replacement joins the order of the original. A fee bump of a cancellation is a cancellation too.
-    pub(super) fn plan_replacement(
-        &mut self,
-        original: Original,
-        kind: PlanKind,
-        priced: PricedPayment,
-    ) -> Result<Plan> {
+    pub(super) fn join_order(&mut self, original: Original, kind: PlanKind, priced: PricedPayment) -> Result<Plan> {
         let order = original.payment.find_or_add_order(&self.online.wallet, &mut self.synced)?;
         let cancels = original.is_cancellation || matches!(kind, PlanKind::Cancellation { .. });
         let command = if cancels { Command::Cancel(order) } else { Command::Bump(order) };
@@ -90,7 +85,7 @@ impl Original {
         let price = pricing.usual();
 
         let request = Request { rate: price.rate, limit: FeeLimit::NONE, ..request.clone() };
-        let (payment, least) = plan::plan_replacement(&request, coins, &self.to_beat)?;
+        let (payment, least) = plan_replacement(&request, coins, &self.to_beat)?;
         if least == price.rate {
             return Ok(PricedPayment { payment, price });
         }

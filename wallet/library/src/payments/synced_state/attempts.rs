@@ -60,7 +60,8 @@ impl StoredAttempt {
 }
 
 impl LockedState {
-    pub(crate) fn signed_now(&self, command: Command, transaction: Transaction) -> Signed {
+    /// Signatures do not change a txid. So the book can try out a transaction that lacks them.
+    pub(crate) fn dated_now(&self, command: Command, transaction: Transaction) -> Signed {
         Signed::new(command, transaction, UnixTime::now(), self.snapshot.height)
     }
 
@@ -167,7 +168,7 @@ impl LockedState {
                 let effects = self.store_batch(online, &transfers[..count])?;
                 self.send_batch(online, effects, on_accepted)?;
             } else {
-                let signed = self.signed_now(transfer_command(), transaction.clone());
+                let signed = self.dated_now(transfer_command(), transaction.clone());
                 let new = self.prepare(online, signed, Circumstances::default(), &payment.spent)?;
                 self.send_out(online, new)?;
                 on_accepted();
