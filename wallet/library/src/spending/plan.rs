@@ -42,7 +42,7 @@ pub struct Plan {
 
 pub enum PlanKind {
     /// Pays the recipients of an order, for the first time or again.
-    Payment(PaymentDetails),
+    Payment(Box<PaymentDetails>),
     /// Replaces a transaction that pays `old_rate`. The recipients are in the order of the amounts.
     Bump { original: Txid, old_rate: FeeRate, recipients: Vec<Address> },
     /// Replaces a transaction, and pays its coins back. It may be only the child of a speed-up. The

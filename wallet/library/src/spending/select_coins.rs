@@ -93,7 +93,7 @@ impl LockedWallet {
         // 5. Note what the owner should know, and what they agree to for later attempts.
         let circumstances =
             Circumstances { coins: choice, max_fee: instruction.fee.max_fee, ..Circumstances::default() };
-        let details = self.describe(instruction, &priced.payment, &earlier, &spendable);
+        let details = Box::new(self.describe(instruction, &priced.payment, &earlier, &spendable));
         Ok(Plan { circumstances, ..Plan::new(PlanKind::Payment(details), priced).with_keys_of(spendable) })
     }
 
