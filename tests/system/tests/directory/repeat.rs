@@ -186,16 +186,15 @@ fn mine_warns_of_a_node_that_hangs() {
     assert!(!shell.must("testnet mine").text.contains("warning"), "it does not wait across a slow link");
 }
 
-/// A payment waits only five seconds for the wallet's lock, so more of them would fail on a busy machine.
 #[test]
-fn parallel_payments_wait_for_their_turn() {
+fn twenty_payments_wait_for_their_turn() {
     let shell = Shell::new();
     shell.must("testnet up -d --nodes 1 --hashrate 0");
 
-    for payer in Vec::from_iter((0..6).map(|_| shell.start("testnet pay 1"))) {
+    for payer in Vec::from_iter((0..20).map(|_| shell.start("testnet pay 1"))) {
         payer.finish().expect(0, "alice paid");
     }
-    assert_eq!(shell.json("testnet rpc getmempoolinfo")["size"], 6);
+    assert_eq!(shell.json("testnet rpc getmempoolinfo")["size"], 20);
 }
 
 #[test]
