@@ -1,4 +1,4 @@
-//! Steps 3 to 5 of a payment, which every [`Plan`] takes: sign it and get consent, store it, and broadcast it.
+//! Steps 3 to 5 of a payment: sign a [`Plan`] and get consent, store it, and broadcast it.
 
 use tally_primitives::transaction::Transaction;
 use tally_wallet_core::ledger::ChangeSet;
