@@ -72,6 +72,7 @@ pub fn main(arguments: &[OsString]) -> ExitCode {
             return show::main(
                 &ShowArgs::from_arg_matches(matches).unwrap_or_else(|error| arguments::exit(&error)),
                 arguments,
+                tally_testnet::commands::describe_network,
             );
         }
         Some(("generate", matches)) => generate(matches),

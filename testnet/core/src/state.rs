@@ -1,5 +1,5 @@
-//! The state of a network: whether its nodes agree, and whether blocks come. `up`, `status`, a waiting wallet and the
-//! page all show these sentences.
+//! The state of a network: whether its nodes agree, and whether blocks come. `up`, `status`, `tally show`, a waiting
+//! wallet and the page all show these sentences.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
@@ -59,9 +59,6 @@ pub enum Agreement {
         branches: Vec<RefusedBranch>,
     },
 }
-
-/// Within this many blocks, the difficulty changes little.
-const PACE_BLOCKS: u32 = 16;
 
 /// In place of a rule: the refusers were told that the block is invalid.
 pub const INVALIDATED: &str = "invalidateblock";
@@ -205,44 +202,12 @@ impl NetworkState {
         self.sentences().iter().map(Sentence::to_string).collect()
     }
 
-    /// The same for a reader who knows a later height: while the chain grows, `{height}` stands for it in the headline.
-    pub fn lines_without_height(&self) -> Vec<String> {
-        let mut lines = self.lines();
-        if let Agreement::InSync(group) = &self.agreement
-            && self.can_mine()
-        {
-            lines[0] = self.in_sync(group, json!("{height}")).to_string();
-        }
-        lines
-    }
-
-    /// The height at which [`NetworkState::lines_without_height`] say that a node is, if they name one.
-    pub fn named_height(&self, node: usize) -> Option<Height> {
-        let groups = match &self.agreement {
-            Agreement::InSync(group) if !self.can_mine() => std::slice::from_ref(group),
-            Agreement::Split { sides: groups } | Agreement::Tied { branches: groups } => groups,
-            Agreement::CatchingUp { behind, height } if !behind.contains(&node) => return Some(*height),
-            _ => return None,
-        };
-        groups.iter().find(|group| group.nodes.contains(&node)).map(|group| group.height)
-    }
-
-    /// A node's last height for which [`NetworkState::lines_without_height`] are true. `None` if any height will do.
-    pub fn holds_up_to(&self, node: usize) -> Option<Height> {
-        match (&self.agreement, self.mining) {
-            (Agreement::InSync(group), Mining::Running { .. }) => {
-                Some(Height::new(group.height.get().next_multiple_of(PACE_BLOCKS)).saturating_add(PACE_BLOCKS))
-            }
-            _ => self.named_height(node),
-        }
-    }
-
     pub fn headline(&self) -> Sentence {
         let no_answer = || Sentence::new("condition.no-answer", Value::Null);
         match &self.agreement {
             Agreement::NoAnswer => no_answer(),
             Agreement::Refused { branches } => branches.first().map_or_else(no_answer, RefusedBranch::verdict),
-            Agreement::InSync(group) => self.in_sync(group, json!(group.height)),
+            Agreement::InSync(group) => self.in_sync(group),
             Agreement::Split { sides } => {
                 let split = Sentence::new("condition.split", json!({ "sides": describe_groups(sides) }));
                 // Without a cut link, the cause is a ban, or a node that is down.
@@ -259,8 +224,9 @@ impl NetworkState {
         }
     }
 
-    fn in_sync(&self, group: &Group, height: Value) -> Sentence {
+    fn in_sync(&self, group: &Group) -> Sentence {
         let count = group.nodes.len();
+        let height = group.height;
 
         match (self.mining, self.pace_ms) {
             (Mining::Running { spacing_seconds }, None) => Sentence::new(

@@ -1,6 +1,5 @@
 //! `--wait`: looks at a payment until it has enough confirmations. `wallet send` follows an order, and `tally show` a transaction.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
 
@@ -189,15 +188,12 @@ pub(super) fn poll(
 
 /// What `testnet up` says about its network.
 #[derive(Deserialize)]
-pub(super) struct Condition {
-    pub lines: Vec<String>,
+struct Condition {
+    lines: Vec<String>,
     can_mine: bool,
-    /// By node: the last height for which the lines hold.
-    #[serde(default)]
-    pub heights: BTreeMap<String, Height>,
 }
 
-pub(super) fn condition(testnet: &LocalTestnet) -> Option<Condition> {
+fn condition(testnet: &LocalTestnet) -> Option<Condition> {
     serde_json::from_str(&read_text(&testnet.dir().join("condition.json"), MAX_CONDITION_BYTES).ok()?).ok()
 }
 
@@ -207,7 +203,7 @@ fn obstacles(testnet: &LocalTestnet) -> Vec<String> {
         return vec![error.to_string()];
     }
     match condition(testnet) {
-        Some(Condition { lines, can_mine: false, .. }) => lines.iter().map(|line| one_line(line)).collect(),
+        Some(Condition { lines, can_mine: false }) => lines.iter().map(|line| one_line(line)).collect(),
         _ => Vec::new(),
     }
 }

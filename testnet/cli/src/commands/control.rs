@@ -5,9 +5,7 @@ use clap::{Args as ClapArgs, value_parser};
 use serde_json::json;
 use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::{NodeState, Programs, State, Wallet, people};
-use tally_net::nodes::Watch;
 use tally_net::terminal::{self, print_done};
-use tally_net::testnet::Survey;
 use tally_present::human::counted;
 use tally_process::failure::Failure;
 use tally_process::lines::say;
@@ -18,6 +16,7 @@ use tally_testnet_core::refusal::BAD_REQUEST;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::node_name;
 
+use super::status::current_state;
 use super::{CommonArgs, nodes, parse_node, requests};
 
 /// Why a network stands still that somebody left in the middle of a lesson.
@@ -198,9 +197,4 @@ fn describe_refusals(miner: &str, blocks: u32, state: &NetworkState) -> String {
 /// Whether any node has ever refused a block. This asks no node, because one that hangs would delay the command.
 fn has_refusals(layout: &Layout) -> bool {
     nodes::names(layout).unwrap_or_default().iter().any(|name| layout.node_dir(name).join(REFUSED_FILE).exists())
-}
-
-pub fn current_state(layout: &Layout) -> NetworkState {
-    let processes = State::load(layout).ok().flatten().unwrap_or_default();
-    Survey::take(layout, processes, &mut Watch::default()).state
 }

@@ -23,6 +23,8 @@ mod status;
 mod token;
 mod up;
 
+pub use status::describe_network;
+
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

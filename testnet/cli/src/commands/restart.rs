@@ -13,7 +13,8 @@ use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 use tally_testnet_core::state::{Agreement, NetworkState};
 
-use super::control::{current_state, in_words};
+use super::control::in_words;
+use super::status::current_state;
 use super::{CommonArgs, nodes, parse_node, requests};
 
 #[derive(Clone, Debug, ClapArgs)]

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tally_control_room::access::ControlFile;
@@ -47,6 +47,18 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
 
     if args.json { print_json(&report) } else { print_text(&report) }?;
     report.require_answer()
+}
+
+/// The state of the running network in this directory, for `tally show`.
+pub fn describe_network(dir: &Path) -> Vec<String> {
+    let state = Layout::open(Some(dir)).map(|layout| current_state(&layout)).unwrap_or_default();
+    if state.agreement == Agreement::NoAnswer { Vec::new() } else { state.lines() }
+}
+
+/// Asks the nodes that the running `up` has listed.
+pub fn current_state(layout: &Layout) -> NetworkState {
+    let processes = State::load(layout).ok().flatten().unwrap_or_default();
+    Survey::take(layout, processes, &mut Watch::default()).state
 }
 
 /// What runs. `state.json` may be missing, or older than the latest crash, so processes and their own files come first.

@@ -16,6 +16,7 @@ fn lines(nodes: &[NodeStatus], mining: Mining) -> Vec<String> {
 #[test]
 fn each_agreement_has_its_headline() {
     assert_eq!(lines(&[at(7, 0); 4], RUNNING), ["4 nodes are in sync at block 7, and mine a block every 3 s."]);
+    assert_eq!(lines(&[at(7, 0); 4], Mining::Paused)[0], "4 nodes are in sync at block 7.");
     assert_eq!(lines(&[at(7, 0)], RUNNING), ["1 node is at block 7, and mines a block every 3 s."]);
     assert_eq!(lines(&[at(7, 0), at(5, 0)], RUNNING), ["Node 2 is catching up to block 7."]);
     assert_eq!(lines(&[NodeStatus::Down], RUNNING), ["No node answers.", "Node 1 is down. `testnet start node-1`"]);
@@ -62,12 +63,4 @@ fn a_refusal_names_nodes_block_and_rule() {
 
     let german = state.headline().said.in_language(Language::find("de").expect("German"));
     assert_eq!(german, "Knoten 1 bis 3 lehnen Block 48 von node-4 ab: BLK-06, too much.");
-}
-
-#[test]
-fn only_a_growing_chain_leaves_its_height_open() {
-    let lines = |mining| NetworkState::new(&[at(7, 0); 4], &links(4), 0, mining).lines_without_height();
-
-    assert_eq!(lines(RUNNING), ["4 nodes are in sync at block {height}, and mine a block every 3 s."]);
-    assert_eq!(lines(Mining::Paused)[0], "4 nodes are in sync at block 7.");
 }

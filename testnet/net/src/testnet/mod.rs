@@ -15,7 +15,6 @@ mod steps;
 mod survey;
 mod switch;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -278,12 +277,9 @@ impl Testnet {
 
     /// Saves the network's state for programs that do not import this crate, unless the file says the same already.
     pub(crate) fn save_condition(&self, state: &NetworkState) {
-        // The reader fills in the usual height, which would change the file with each block. It compares `heights` with
-        // its node's, to see whether the lines are out of date.
-        let last_height = |node| Some((topology::node_name(node), state.holds_up_to(node)?));
-        let heights = BTreeMap::from_iter((0..usize::from(self.settings.nodes)).filter_map(last_height));
-        let condition =
-            json!({ "lines": state.lines_without_height(), "can_mine": state.can_mine(), "heights": heights });
+        // Otherwise the file would change with each block.
+        let lines = if state.can_mine() { Vec::new() } else { state.lines() };
+        let condition = json!({ "lines": lines, "can_mine": state.can_mine() });
 
         let mut saved = lock(&self.saved_condition);
         if saved.as_ref() != Some(&condition) && !self.is_stopping() {

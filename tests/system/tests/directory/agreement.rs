@@ -35,6 +35,20 @@ fn the_state_names_what_divides_the_nodes() {
 }
 
 #[test]
+fn show_agrees_with_the_nodes_after_each_control() {
+    let shell = Shell::new();
+    shell.must(UP);
+
+    for _ in 0..3 {
+        shell.must("testnet partition node-1");
+        shell.run("show").expect(0, "Split: ");
+
+        shell.must("testnet heal");
+        shell.run("show").expect(0, "2 nodes are in sync");
+    }
+}
+
+#[test]
 fn refused_commands_leave_the_nodes_alone() {
     let shell = Shell::new();
     shell.must(UP);

@@ -50,10 +50,7 @@ fn wallets_can_read_why_no_block_comes() {
 
     let lines =
         ["1 node is at block 0.", "The miners are paused. `testnet speed 1`", "Node 2 is down. `testnet start node-2`"];
-    assert_eq!(
-        json_in::<Value>(&net.layout.condition()),
-        Some(json!({ "lines": lines, "can_mine": false, "heights": { "node-1": 0 } }))
-    );
+    assert_eq!(json_in::<Value>(&net.layout.condition()), Some(json!({ "lines": lines, "can_mine": false })));
 
     net.stop(|| false).expect("stopped");
     assert!(!net.layout.condition().exists());

@@ -1,8 +1,5 @@
 //! Lists of transactions: the last blocks, and one block.
 
-use std::thread;
-use std::time::{Duration, Instant};
-
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tally_present::clocks::BlockTime;
@@ -17,51 +14,19 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_process::tally::commands_in;
 use tally_process::terminal::has_unicode;
-use tally_rpc::chain::{BlockchainInfo, HeaderInfo};
+use tally_rpc::chain::HeaderInfo;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, MISC_ERROR};
 
 use super::source::Source;
-use super::{MAX_ROWS, Result, ShowError, Shown, findable, left_out};
-use crate::{table, wait};
+use super::{DescribeTestnet, MAX_ROWS, Result, ShowError, Shown, findable, left_out};
+use crate::table;
 
 const LAST_BLOCKS: usize = 10;
 
-/// `testnet up` looks at its nodes at least every two seconds.
-const STATE_LIMIT: Duration = Duration::from_secs(3);
-
-const STATE_PAUSE: Duration = Duration::from_millis(20);
-
-/// A node's chain, and what `testnet up` says about the network at that height.
-struct Summary {
-    chain: BlockchainInfo,
-    /// Empty for any other node, and if `up` is not up to date, as after Ctrl-Z.
-    state: Vec<String>,
-}
-
-/// Directly after a block, this waits until `up` has seen it too.
-fn read_summary(source: &Source) -> Result<Summary> {
-    let end = Instant::now() + STATE_LIMIT;
-    loop {
-        let condition = source.testnet.as_ref().and_then(wait::condition);
-        let chain = source.node.blockchain_info()?;
-        let Some(condition) = condition else { return Ok(Summary { chain, state: Vec::new() }) };
-
-        let named = source.local.as_ref().and_then(|node| condition.heights.get(&node.name));
-        if named.is_none_or(|height| *height >= chain.blocks) {
-            let state =
-                condition.lines.iter().map(|line| line.replace("{height}", &chain.blocks.to_string())).collect();
-            return Ok(Summary { chain, state });
-        }
-        if Instant::now() >= end {
-            return Ok(Summary { chain, state: Vec::new() });
-        }
-        thread::sleep(STATE_PAUSE);
-    }
-}
-
-pub fn overview(source: &Source) -> Result<Shown> {
-    let Summary { chain, state } = read_summary(source)?;
+pub fn overview(source: &Source, describe_testnet: DescribeTestnet) -> Result<Shown> {
+    let state = source.testnet.as_ref().map(|testnet| describe_testnet(testnet.dir())).unwrap_or_default();
+    let chain = source.node.blockchain_info()?;
     let waiting = source.node.mempool_info()?.size;
 
     let clocks = source.clocks();

@@ -113,9 +113,14 @@ enum ShowError {
     Wallet(#[from] ProgramError),
 }
 
+/// Asks the nodes of the testnet in a directory whether they agree, and returns that as sentences. The caller provides
+/// it, because the wallet does not import the testnet.
+pub type DescribeTestnet = fn(&Path) -> Vec<String>;
+
 /// `words` is the whole command line, which a hint may repeat.
-pub fn main(args: &ShowArgs, words: &[OsString]) -> ExitCode {
-    let Err(error) = run(args).and_then(|shown| print(&shown, args.json)) else { return ExitCode::SUCCESS };
+pub fn main(args: &ShowArgs, words: &[OsString], describe_testnet: DescribeTestnet) -> ExitCode {
+    let printed = run(args, describe_testnet).and_then(|shown| print(&shown, args.json));
+    let Err(error) = printed else { return ExitCode::SUCCESS };
 
     let kind = match error.kind() {
         ErrorKind::NotFound if args.names_missing_file() => ErrorKind::FileMissing,
@@ -150,7 +155,7 @@ fn other_testnets(error: &ShowError, words: &[OsString]) -> Option<String> {
     is_not_running.then(|| elsewhere::hint(|dir| Some(format!("tally {}", elsewhere::with_dir(words, dir)))))?
 }
 
-fn run(args: &ShowArgs) -> Result<Shown> {
+fn run(args: &ShowArgs, describe_testnet: DescribeTestnet) -> Result<Shown> {
     let mut source = Source::choose(&args.source)?;
     let words = Vec::from_iter(args.what.iter().chain(&args.more_words).cloned());
     let address_of = |name: &str| source.testnet.as_ref()?.address_of(name);
@@ -168,7 +173,7 @@ fn run(args: &ShowArgs) -> Result<Shown> {
         Query::Tip => Located { found: Found::Block(source.node.best_block_hash()?), notice: None },
         Query::Search { text, kind } => locate(&mut source, kind, &text)?,
         _ if args.raw => return Err(raw::needs_bytes()),
-        Query::Overview => return blocks::overview(&source),
+        Query::Overview => return blocks::overview(&source, describe_testnet),
         Query::Mempool => return mempool::mempool(&source),
         Query::Forks => return forks::forks(&source),
         Query::Person(name) => match address_of(&name) {
