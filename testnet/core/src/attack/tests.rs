@@ -1,3 +1,6 @@
+use std::collections::BTreeSet;
+
+use serde_json::json;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
 use tally_primitives::pow::Work;
@@ -239,4 +242,44 @@ fn the_coins_are_shown_without_their_fees() {
     let values = [coins.spent, coins.price, coins.change.unwrap(), coins.back[0], coins.back[1]];
     assert_eq!(values.map(Amount::short), ["97.5", "50", "47.5", "50", "47.5"]);
     assert_eq!(Coins::of(&paying(&["50"]), &paying(&["50"])).change, None);
+}
+
+/// The keys of `attack.json`, which pages and programs read.
+const KEYS: &str = "allowed attacker_blocks blocks coins confirmations confirmations_seen conflict fork_hash \
+    fork_height give_up_at honest_blocks is_paused measured_share node payment payment_height payment_said phase \
+    probability_by_theory share started_ms story story_said verdict waits_for waits_for_enter";
+
+#[test]
+fn the_record_has_exactly_these_keys() {
+    let record = json!(AttackState::default());
+    let keys: BTreeSet<&str> = record.as_object().unwrap().keys().map(String::as_str).collect();
+    assert_eq!(keys, KEYS.split(' ').collect());
+}
+
+#[test]
+fn a_record_is_read_without_loss() {
+    let mut attack = published(0.6);
+    attack.conclude("node-1", Some(3), 1.5, &Params::devnet());
+
+    let mut record = json!(attack);
+    record["started_ms"] = json!(7);
+    record["node"] = json!({ "name": "attacker", "rpc": "" });
+    record["measured_share"] = json!(0.5);
+    record["payment_said"] = json!({ "key": "story.payment-gone" });
+    record["is_paused"] = json!(true);
+    record["waits_for"] = json!("shipped");
+    record["waits_for_enter"] = json!("done");
+
+    let read: AttackState = serde_json::from_str(&record.to_string()).unwrap();
+    assert_eq!(json!(read), record);
+}
+
+#[test]
+fn an_old_record_keeps_its_english_story() {
+    assert_eq!(serde_json::from_str::<AttackState>("{}").unwrap(), AttackState::default());
+
+    let read: AttackState = serde_json::from_str(r#"{ "phase": "mining", "story": ["Alice mines."] }"#).unwrap();
+    let record = json!(read);
+    assert_eq!(record["phase"], "mining");
+    assert_eq!(record["story"], json!(["Alice mines."]));
 }
