@@ -221,11 +221,11 @@ impl AttackProcess {
         lock(&self.state).unreported = None;
 
         let mut watched = lock(&self.watched);
-        let reports_again = !state.is_finished() || state.waits_for_enter.is_some();
+        let reports_again = !state.race.is_finished() || state.pacing.waits_for_enter.is_some();
         *watched = reports_again.then_some(WatchedAttack {
             started_ms: state.started_ms,
             seen_running: Instant::now(),
-            is_finished: state.is_finished(),
+            is_finished: state.race.is_finished(),
             must_stop: watched.is_some_and(|before| before.must_stop && before.started_ms == state.started_ms),
         });
     }
@@ -292,7 +292,7 @@ fn clear_killed(layout: &Layout) {
 }
 
 fn remove_unfinished(layout: &Layout) {
-    if !files::json_in(&layout.attack()).is_some_and(|record: AttackState| record.is_finished()) {
+    if !files::json_in(&layout.attack()).is_some_and(|record: AttackState| record.race.is_finished()) {
         // If this fails, the next look tries again.
         let _ = files::remove_if_there(&layout.attack());
     }

@@ -379,7 +379,7 @@ impl Controls {
         let mut miners = lock(&self.miner_speed);
         let was_held = miners.is_held;
         miners.is_held = state.as_ref().is_some_and(AttackState::holds_miners);
-        miners.can_go_on = state.as_ref().is_some_and(|state| state.waits_for.is_some());
+        miners.can_go_on = state.as_ref().is_some_and(|state| state.pacing.waits_for.is_some());
 
         // Both at once, or a mission would take the pause for the user's.
         self.hub.with(|model, now_ms| {

@@ -19,7 +19,6 @@ use tally_primitives::hash::{BlockHash, LockHash};
 use tally_rpc::client::Auth;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
-use tally_testnet_core::attack::{AttackState, Phase};
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_ui::model::NetworkView;
 use tally_ui::page::content;
@@ -342,12 +341,12 @@ fn an_attack_learns_the_miners_speed() {
     assert_eq!(fixture.control(&json!({ "action": "speed", "factor": 0.25 })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 0 });
     // While an attack waits, all miners are paused. Afterwards they continue at the speed that was set.
-    report(Some(AttackState { phase: Phase::Mining, waits_for: Some(Phase::Shipped), ..AttackState::default() }));
+    report(Some(serde_json::from_value(json!({ "phase": "mining", "waits_for": "shipped" })).expect("a state")));
     let speed = || serde_json::from_str::<Value>(&fixture.get("/api/state").1).expect("JSON")["speed"].clone();
     assert_eq!(speed(), json!(0.0));
     assert_eq!(fixture.control(&json!({ "action": "go_on" })).0, 200);
     assert_eq!(report(None), Pace { speed: 0.25, steps: 1 });
-    report(Some(AttackState { phase: Phase::Shipped, ..AttackState::default() }));
+    report(Some(serde_json::from_value(json!({ "phase": "shipped" })).expect("a state")));
     assert_eq!(speed(), json!(0.25));
 }
 

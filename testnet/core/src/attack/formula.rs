@@ -23,7 +23,7 @@
 //! then goes over the ways to z blocks that were never so far behind, and what follows is the gambler's ruin between
 //! two walls. With this limit even an attacker with more than half of the hash rate may lose.
 
-use super::Terms;
+use serde::{Deserialize, Serialize};
 
 /// What the attacker's chain must be to win.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +61,17 @@ const GIVES_UP_BEYOND_CONFIRMATIONS: u32 = 7;
 
 /// The search for enough confirmations ends soon after this many.
 pub(super) const NOBODY_WAITS_LONGER: u32 = 100_000;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Terms {
+    /// The attacker's share of the hash rate, between 0 and 1.
+    pub share: f64,
+    /// Confirmations that the merchant waits for.
+    pub confirmations: u32,
+    /// The attacker gives up when her chain is this many blocks shorter.
+    pub give_up_at: u32,
+}
 
 pub fn terms(share: f64, confirmations: u32, give_up_at: Option<u32>) -> Terms {
     let usual = confirmations.saturating_add(GIVES_UP_BEYOND_CONFIRMATIONS);

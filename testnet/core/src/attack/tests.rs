@@ -24,12 +24,13 @@ fn work(height: u32) -> Work {
     Work::from_be_bytes(bytes)
 }
 
-/// An attack against a merchant who waits for 2 confirmations. It has just paid him.
-fn paid(allowed: Phase) -> AttackState {
-    let terms = Terms { share: 0.6, confirmations: 2, give_up_at: 3 };
+/// The merchant waits for 2 confirmations.
+const TERMS: Terms = Terms { share: 0.6, confirmations: 2, give_up_at: 3 };
+
+/// An attack that has just paid the merchant.
+fn paid(terms: Terms) -> AttackState {
     let mut attack = AttackState::new(terms, 0.9, 0);
-    attack.allow(allowed);
-    attack.start_at(Height::new(FORK), hash(10));
+    attack.race.start_at(Height::new(FORK), hash(10));
     attack.paid(&paying(&["49.9999974", "50"]), &paying(&["99.9999978"]));
     attack
 }
@@ -53,30 +54,83 @@ fn chains(honest: u8, own: u8) -> Chains {
     }
 }
 
+/// Shows these chains to the race, and ships and publishes if that is due. Returns the last step.
 fn step(attack: &mut AttackState, chains: Chains) -> Step {
-    attack.see(chains);
-    attack.next_step()
+    attack.race.see(chains);
+    if attack.race.due() == Step::Ship {
+        attack.ship();
+    }
+
+    let step = attack.race.due();
+    if step == Step::Publish {
+        attack.publish();
+    }
+    step
+}
+
+/// An attack in this phase, before any block.
+fn in_phase(phase: Phase) -> AttackState {
+    let mut record = json!(paid(TERMS));
+    record["phase"] = json!(phase);
+    if phase == Phase::Publishing {
+        record["blocks"] = json!(chains(2, 3).blocks);
+    }
+    serde_json::from_value(record).unwrap()
+}
+
+#[test]
+fn the_phase_and_chains_decide_what_is_due() {
+    let table = [
+        ("nothing has happened", Phase::Preparing, Chains::default(), Step::Pay),
+        ("no block yet", Phase::Paying, chains(0, 0), Step::Wait),
+        ("she leads, but Bob waits", Phase::Mining, chains(1, 3), Step::Wait),
+        ("enough confirmations", Phase::Mining, chains(2, 0), Step::Ship),
+        ("Bob ships before she publishes", Phase::Mining, chains(2, 3), Step::Ship),
+        ("Bob ships before she gives up", Phase::Mining, chains(3, 0), Step::Ship),
+        ("far behind, and Bob waits", Phase::Mining, Chains { confirmations: 1, ..chains(3, 0) }, Step::GiveUp),
+        ("a tie", Phase::Shipped, chains(2, 2), Step::Wait),
+        ("longer, with more work", Phase::Shipped, chains(2, 3), Step::Publish),
+        ("only longer", Phase::Shipped, Chains { work: work(12), ..chains(2, 3) }, Step::Wait),
+        ("only more work", Phase::Shipped, Chains { work: work(99), ..chains(2, 2) }, Step::Wait),
+        ("just within her limit", Phase::Shipped, chains(3, 1), Step::Wait),
+        ("at her limit", Phase::Shipped, chains(4, 1), Step::GiveUp),
+        ("no node has her branch", Phase::Publishing, chains(2, 3), Step::Wait),
+        ("some nodes have it", Phase::Publishing, Chains { published: None, ..chains(2, 3) }, Step::Wait),
+        ("all nodes have it", Phase::Publishing, Chains { published: Some(true), ..chains(2, 3) }, Step::Judge),
+        ("her node has left it", Phase::Publishing, chains(4, 0), Step::Judge),
+        ("in public she does not give up", Phase::Publishing, chains(9, 3), Step::Wait),
+        ("it is over", Phase::Done, chains(9, 0), Step::Wait),
+    ];
+    for (case, phase, chains, expected) in table {
+        let mut race = in_phase(phase).race;
+        race.see(chains);
+        assert_eq!(race.due(), expected, "{case}");
+    }
 }
 
 #[test]
 fn she_publishes_after_the_goods_are_shipped() {
-    let mut attack = paid(Phase::Done);
+    let mut attack = paid(TERMS);
     assert_eq!(step(&mut attack, chains(1, 3)), Step::Wait);
-    assert!(!attack.has_shipped(), "two blocks ahead, but the merchant waits");
+    assert!(!attack.race.has_shipped(), "two blocks ahead, but the merchant waits");
     assert_eq!(step(&mut attack, chains(2, 3)), Step::Publish);
-    assert!(attack.has_shipped());
+    assert!(attack.race.has_shipped());
     assert_eq!(step(&mut attack, Chains { published: None, ..chains(2, 4) }), Step::Wait, "some nodes have her chain");
     assert_eq!(step(&mut attack, Chains { published: Some(true), ..chains(5, 4) }), Step::Judge);
     attack.conclude("node-1", Some(2), 1.0, &Params::devnet());
-    let verdict = attack.verdict.as_ref().expect("it is over");
+    let verdict = attack.race.verdict().expect("it is over");
     assert_eq!((verdict.double_spent, verdict.honest_blocks, verdict.attacker_blocks), (true, 2, 4));
-    assert_eq!(attack.payment_height, Some(Height::new(FORK + 1)));
-    assert_eq!((attack.phase, attack.story.len()), (Phase::Done, 5), "a line for each phase after the first");
+    assert_eq!(json!(attack)["payment_height"], FORK + 1);
+    assert_eq!(
+        (attack.race.phase(), attack.narration.story().len()),
+        (Phase::Done, 5),
+        "a line for each phase after the first"
+    );
 }
 
 #[test]
 fn she_needs_more_blocks_and_more_work() {
-    let mut attack = paid(Phase::Done);
+    let mut attack = paid(TERMS);
     assert_eq!(step(&mut attack, Chains { work: work(99), ..chains(2, 2) }), Step::Wait, "her blocks were harder");
     assert_eq!(step(&mut attack, Chains { work: work(12), ..chains(2, 3) }), Step::Wait, "her blocks were easier");
 
@@ -115,11 +169,11 @@ fn only_an_unlikely_result_is_called_luck() {
 
 #[test]
 fn she_gives_up_far_behind() {
-    let mut attack = paid(Phase::Done);
+    let mut attack = paid(TERMS);
     assert_eq!(step(&mut attack, chains(3, 1)), Step::Wait);
-    assert_eq!(step(&mut attack, chains(4, 1)), Step::Judge);
+    assert_eq!(step(&mut attack, chains(4, 1)), Step::GiveUp);
     attack.conclude("node-1", None, 1.0, &Params::devnet());
-    let end = attack.story.last().expect("a line").to_string();
+    let end = attack.narration.story().last().expect("a line").to_string();
     assert!(end.starts_with("NO DOUBLE SPEND: Alice is 3 blocks behind and gives up. On node-1"), "{end}");
     let told = serde_json::to_value(&attack).expect("JSON");
     assert_eq!(told["story"][3], end, "programs read English lines");
@@ -130,37 +184,50 @@ fn she_gives_up_far_behind() {
 fn she_gives_up_behind_any_honest_node() {
     let mut partition = chains(2, 3);
     partition.add_honest_tip(Height::new(16), work(16));
-    assert_eq!(step(&mut paid(Phase::Done), partition), Step::Judge);
+    assert_eq!(step(&mut paid(TERMS), partition), Step::GiveUp);
 }
 
 #[test]
 fn late_blocks_may_beat_a_published_chain() {
-    let mut attack = paid(Phase::Done);
+    let mut attack = paid(TERMS);
     assert_eq!(step(&mut attack, chains(2, 3)), Step::Publish);
     assert_eq!(step(&mut attack, chains(3, 3)), Step::Wait, "it goes on in public");
     assert_eq!(step(&mut attack, Chains { blocks: chains(4, 0).blocks, ..chains(4, 3) }), Step::Judge);
-    assert_eq!((attack.honest_blocks, attack.attacker_blocks), (4, 3), "her node has left her chain");
+    assert_eq!((attack.race.honest_blocks(), attack.race.attacker_blocks()), (4, 3), "her node has left her chain");
+}
+
+/// The phase that is due, unless the lecturer has allowed it.
+fn question(attack: &AttackState) -> Option<Phase> {
+    attack.race.due().phase().filter(|next| !attack.pacing.allows(*next))
 }
 
 #[test]
 fn each_phase_waits_for_the_lecturer_once() {
-    let mut attack = paid(Phase::Paying);
-    assert_eq!(step(&mut attack, chains(2, 3)), Step::Ask(Phase::Shipped));
-    assert_eq!(step(&mut attack, chains(2, 3)), Step::Ask(Phase::Shipped));
-    attack.allow(Phase::Shipped);
-    assert_eq!(attack.next_step(), Step::Ask(Phase::Publishing));
-    attack.allow(Phase::Publishing);
+    let mut attack = paid(TERMS);
+    attack.pacing.allow(Phase::Paying);
+    attack.race.see(chains(2, 3));
+    assert_eq!(question(&attack), Some(Phase::Shipped));
+    attack.race.see(chains(2, 3));
+    assert_eq!(question(&attack), Some(Phase::Shipped));
+
+    attack.pacing.allow(Phase::Shipped);
+    assert_eq!(question(&attack), None);
+    attack.ship();
+    assert_eq!(question(&attack), Some(Phase::Publishing));
+
+    attack.pacing.allow(Phase::Publishing);
+    assert_eq!(question(&attack), None);
     assert_eq!(step(&mut attack, chains(3, 3)), Step::Wait, "the others have overtaken her");
     assert_eq!(step(&mut attack, chains(3, 4)), Step::Publish);
 }
 
 #[test]
 fn the_race_begins_with_the_payment_in_a_block() {
-    let mut attack = paid(Phase::Done);
-    attack.see(Chains { confirmations: 0, ..chains(1, 0) });
-    assert!(!attack.has_begun());
-    attack.start_at(Height::new(FORK + 1), hash(50));
-    assert!(attack.has_begun() && attack.honest_blocks == 0);
+    let mut attack = paid(TERMS);
+    attack.race.see(Chains { confirmations: 0, ..chains(1, 0) });
+    assert!(!attack.race.has_begun());
+    attack.race.start_at(Height::new(FORK + 1), hash(50));
+    assert!(attack.race.has_begun() && attack.race.honest_blocks() == 0);
 }
 
 /// The bill of an attack that ends with the chains as they are, if the reward of 50 TALLY halves this often.
@@ -180,8 +247,7 @@ fn remarks(bill: &Bill) -> Vec<String> {
 
 /// Alice has published 4 blocks against 3.
 fn published(share: f64) -> AttackState {
-    let mut attack = paid(Phase::Done);
-    attack.terms.share = share;
+    let mut attack = paid(Terms { share, ..TERMS });
     assert_eq!(step(&mut attack, chains(3, 4)), Step::Publish);
     attack
 }
@@ -209,8 +275,8 @@ fn one_half_is_not_a_majority() {
 
 #[test]
 fn giving_up_costs_her_rewards() {
-    let mut attack = paid(Phase::Done);
-    assert_eq!(step(&mut attack, chains(5, 2)), Step::Judge);
+    let mut attack = paid(TERMS);
+    assert_eq!(step(&mut attack, chains(5, 2)), Step::GiveUp);
 
     let bill = bill_of(attack, None, 0);
     assert_eq!(gains(&bill), [-100.0, 0.0, 0.0]);
@@ -221,9 +287,8 @@ fn giving_up_costs_her_rewards() {
 
 #[test]
 fn she_may_give_up_before_bob_ships() {
-    let mut attack = paid(Phase::Done);
-    attack.terms.confirmations = 6;
-    assert_eq!(step(&mut attack, chains(3, 0)), Step::Judge);
+    let mut attack = paid(Terms { confirmations: 6, ..TERMS });
+    assert_eq!(step(&mut attack, chains(3, 0)), Step::GiveUp);
 
     let bill = bill_of(attack, None, 0);
     assert_eq!(gains(&bill), [0.0; 3]);

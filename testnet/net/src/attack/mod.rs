@@ -34,12 +34,12 @@ mod reporter;
 mod screen;
 
 use serde_json::json;
-use tally_testnet_core::attack::{PaymentStatus, Phase};
+use tally_testnet_core::attack::{PaymentStatus, Phase, Step};
 use tally_testnet_core::languages::LocalizedMessage;
 
 use crate::files::Error;
 use nodes::AttackersDir;
-use race::{Decision, Race};
+use race::Race;
 
 pub use network::AttackNetworkConfig;
 pub use outcome::{Outcome, Series};
@@ -68,7 +68,7 @@ fn double_spend(race: &mut Race<'_, '_>) -> Result<Outcome, Error> {
     race.start_private_branch(&common_block, &payments)?;
 
     // 3. Two branches grow, and no branch can contain both transactions. She gives up if she falls too far behind.
-    if race.watch_until_payment_is_confirmed()? == Decision::GiveUp {
+    if race.watch_until_payment_is_confirmed()? == Step::GiveUp {
         return race.stop_and_get_verdict(&payments);
     }
 
@@ -77,7 +77,7 @@ fn double_spend(race: &mut Race<'_, '_>) -> Result<Outcome, Error> {
 
     // 5. As soon as her branch is longer and has more work, all miners pause, and her node connects again. The others
     // download her blocks and reorganise. The transaction to the merchant is then lost, because its coin is spent.
-    if race.watch_until_attacker_leads()? == Decision::GiveUp {
+    if race.watch_until_attacker_leads()? == Step::GiveUp {
         return race.stop_and_get_verdict(&payments);
     }
     race.reconnect_attacker()?;
@@ -110,7 +110,7 @@ fn report_early_end(
     screen: &mut AttackScreen,
 ) -> Result<(), Error> {
     // A lesson may be interrupted after its verdict.
-    if reporter.now.is_finished() {
+    if reporter.now.race.is_finished() {
         return reporter.sync();
     }
 
@@ -120,7 +120,7 @@ fn report_early_end(
     } else {
         json!(error.to_string())
     });
-    reporter.now.tell_payment(payment);
+    reporter.now.narration.tell_payment(payment);
     let reported = reporter.sync();
 
     if is_interrupted || payment != PaymentStatus::NotSent {

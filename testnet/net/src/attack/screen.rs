@@ -87,12 +87,12 @@ impl AttackScreen {
 
     /// Shows the race, after these new lines of its story.
     pub(super) fn show(&mut self, now: &AttackState, story: &[LocalizedMessage]) -> Result<(), Error> {
-        if let Some(verdict) = &now.verdict {
+        if let Some(verdict) = now.race.verdict() {
             return self.print_result(now, verdict, story);
         }
 
         self.tell_all(story)?;
-        if now.fork_height.is_none() || self.race.as_ref() == Some(now) {
+        if now.race.fork_height().is_none() || self.race.as_ref() == Some(now) {
             return Ok(());
         }
         self.race = Some(now.clone());
@@ -116,7 +116,7 @@ impl AttackScreen {
             }
             Mode::Plain => {
                 self.tell_all(story)?;
-                tell_line(&for_terminal(&draw_report(now, verdict, PLAIN_COLUMNS)).join("\n"))
+                tell_line(&for_terminal(&draw_report(&now.race, verdict, PLAIN_COLUMNS)).join("\n"))
             }
             Mode::Json | Mode::Silent => self.tell_all(story),
         }
@@ -179,7 +179,7 @@ impl AttackScreen {
             return Ok(());
         };
         let size = Size::of_stdout();
-        let picture = self.race.as_ref().map(|now| draw_race(now, self.colours, size.columns));
+        let picture = self.race.as_ref().map(|now| draw_race(&now.race, self.colours, size.columns));
         let mut lines = picture.as_deref().map(for_terminal).unwrap_or_default();
         if let Some(prompt) = &self.prompt {
             lines.extend([String::new(), self.colours.strong(prompt)]);

@@ -1,13 +1,13 @@
 use std::cell::{Cell, RefCell};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{AttackState, Coins, Phase, Terms};
+use tally_testnet_core::attack::{AttackState, Chains, Coins, Phase, PrivateBlock, Terms};
 
 use super::nodes::{NamedNode, longest_disconnected};
 use super::{AttackReporter, Outcome, Pace, Series, picture};
@@ -15,9 +15,8 @@ use crate::files::{Error, Layout};
 use crate::terminal::Colours;
 
 fn outcome(terms: Terms, double_spent: bool) -> Outcome {
-    let mut now = race(Phase::Publishing, 3, 4);
-    now.terms = terms;
-    now.probability_by_theory = probability(&terms);
+    let mut now = with_fields(&race(Phase::Publishing, 3, 4), &json!(terms));
+    now = with_fields(&now, &json!({ "probability_by_theory": probability(&terms) }));
     let verdict = now.conclude("node-1", double_spent.then_some(3), 1.5, &Params::devnet());
 
     let txid = |byte| Txid::from_bytes([byte; 32]);
@@ -93,7 +92,7 @@ fn the_record_is_only_written_after_changes() {
     let reported = RefCell::new(Vec::new());
     // The room misses the first report.
     let room = |state: Option<&AttackState>| {
-        reported.borrow_mut().push(state.map(|state| state.phase));
+        reported.borrow_mut().push(state.map(|state| state.race.phase()));
         if reported.borrow().len() == 1 { Err(Error::Interrupted) } else { Ok(Pace { speed: 0.5, steps: 1 }) }
     };
     let mut record = AttackReporter::new(&layout, terms(0.6, 3, None), &room);
@@ -107,7 +106,7 @@ fn the_record_is_only_written_after_changes() {
     std::fs::remove_file(layout.attack()).expect("removed");
     record.sync().expect("nothing to do");
     assert!(!layout.attack().exists(), "nothing had changed");
-    record.now.phase = Phase::Mining;
+    record.now = with_fields(&record.now, &json!({ "phase": Phase::Mining }));
     record.sync().expect("written");
     assert!(read().contains("\"mining\""));
     record.sync().expect("nothing to do");
@@ -116,17 +115,37 @@ fn the_record_is_only_written_after_changes() {
 }
 
 fn drawn(now: &AttackState, columns: usize) -> Vec<String> {
-    picture::draw_race(now, Colours::default(), columns)
+    picture::draw_race(&now.race, Colours::default(), columns)
+}
+
+/// A copy of an attack, with other values for some fields of its record.
+fn with_fields(now: &AttackState, fields: &Value) -> AttackState {
+    let mut record = json!(now);
+    for (key, value) in fields.as_object().expect("an object") {
+        record[key] = value.clone();
+    }
+
+    let mut copy: AttackState = serde_json::from_value(record).expect("a state");
+    see_confirmations(&mut copy, now.race.chains().confirmations);
+    copy
+}
+
+fn see_confirmations(now: &mut AttackState, confirmations: u32) {
+    now.race.see(Chains { confirmations, blocks: now.race.blocks().to_vec(), ..Chains::default() });
 }
 
 /// A race that both sides have begun, for a payment with two confirmations.
 fn race(phase: Phase, honest_blocks: u32, attacker_blocks: u32) -> AttackState {
+    let hash = BlockHash::from_bytes([1; 32]);
     let mut now = AttackState::new(terms(0.6, 3, None), 0.99, 0);
-    now.start_at(Height::new(12), BlockHash::from_bytes([1; 32]));
-    now.payment = Some(Txid::from_bytes([1; 32]));
-    (now.phase, now.honest_blocks, now.attacker_blocks) = (phase, honest_blocks, attacker_blocks);
-    (now.chains.confirmations, now.confirmations_seen) = (2, 3);
-    now
+    now.race.start_at(Height::new(12), hash);
+    now.race.note_payment(Txid::from_bytes([1; 32]));
+    now.race.see(Chains {
+        confirmations: 2,
+        blocks: vec![PrivateBlock { hash, prev: hash, height: Height::new(13) }; attacker_blocks as usize],
+        ..Chains::default()
+    });
+    with_fields(&now, &json!({ "phase": phase, "honest_blocks": honest_blocks, "confirmations_seen": 3 }))
 }
 
 #[test]
@@ -148,18 +167,18 @@ fn both_chains_begin_at_the_fork() {
     assert_eq!(behind[5], "  Alice, the attacker   2 blocks behind (gives up 10 behind); has the goods");
 }
 
-fn with_coins(mut now: AttackState) -> AttackState {
+fn with_coins(now: AttackState) -> AttackState {
     let [spent, price] = [100, 50].map(|tally| Amount::from_tally(tally).unwrap());
-    now.coins = Some(Coins { inputs: 1, spent, price, change: Some(price), back: vec![price; 2] });
-    now
+    let coins = Coins { inputs: 1, spent, price, change: Some(price), back: vec![price; 2] };
+    with_fields(&now, &json!({ "coins": coins }))
 }
 
 /// The end of a race of 3 blocks against 2 honest ones.
 fn ended(replaced: Option<u32>) -> Vec<String> {
     let mut now = with_coins(race(Phase::Publishing, 2, 3));
-    now.chains.confirmations = 2 - replaced.unwrap_or(0);
+    see_confirmations(&mut now, 2 - replaced.unwrap_or(0));
     let verdict = now.conclude("node-1", replaced, 1.0, &Params::devnet());
-    picture::draw_report(&now, &verdict, 80)
+    picture::draw_report(&now.race, &verdict, 80)
 }
 
 fn last_screen_of_win(honest_blocks: u32) -> Vec<String> {
@@ -305,7 +324,7 @@ fn a_copy_has_the_chain_but_no_secrets() {
 #[test]
 fn bob_never_sees_four_of_three() {
     let mut now = race(Phase::Mining, 4, 1);
-    now.chains.confirmations = 4;
+    see_confirmations(&mut now, 4);
 
     let lines = drawn(&now, 80);
     assert_eq!(lines[4], "  Bob, the merchant     sees 4 confirmations; is ready to ship");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tally_primitives::hash::BlockHash;
-use tally_testnet_core::attack::{AttackState, Chains, Eclipse, PrivateBlock, SelfishPool};
+use tally_testnet_core::attack::{AttackState, Eclipse, PrivateBlock, SelfishPool};
 
 use super::Changes;
 use super::tree::Tree;
@@ -22,19 +22,21 @@ pub(super) struct Attacks {
 impl Attacks {
     pub(super) fn set_double_spend(
         &mut self,
-        attack: Option<AttackState>,
+        mut attack: Option<AttackState>,
         tree: &mut Tree,
         changes: &mut Changes,
         now_ms: u64,
     ) {
         // Pages do not get `chains`, so a change in it is not an event.
-        let attack = attack.map(|attack| AttackState { chains: Chains::default(), ..attack });
+        if let Some(attack) = &mut attack {
+            attack.race.forget_chains();
+        }
         if self.double_spend == attack {
             return;
         }
 
         let miner = attack.as_ref().and_then(|attack| attack.node.as_ref()).map(|node| &node.name);
-        let blocks = attack.iter().flat_map(|attack| &attack.blocks);
+        let blocks = attack.iter().flat_map(|attack| attack.race.blocks());
         self.attackers_blocks.replace(blocks.map(|block| private(*block, miner.cloned(), now_ms)), tree, changes);
 
         self.double_spend.clone_from(&attack);

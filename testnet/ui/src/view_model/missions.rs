@@ -166,7 +166,7 @@ impl<'a> Facts<'a> {
     /// The verdict on the last attack.
     fn verdict(&self) -> Option<&'a Verdict> {
         let attack = self.model.attacks.double_spend.as_ref()?;
-        attack.verdict.as_ref().filter(|_| attack.started_ms >= self.since_ms)
+        attack.race.verdict().filter(|_| attack.started_ms >= self.since_ms)
     }
 }
 

@@ -1,9 +1,11 @@
 //! Attackers succeed as often as theory says, with real blocks on real nodes.
 
+use serde_json::json;
 use tally_sim::play::{Action, Delay, Play, Settings};
 use tally_sim::world::news::What;
 use tally_testnet_core::attack::formula::revenue;
 use tally_testnet_core::attack::{AttackState, Phase};
+use tally_testnet_core::languages::LocalizedMessage;
 
 use super::{act, agree, heights, play, small, wait};
 
@@ -19,7 +21,7 @@ fn attacked(settings: Settings, share_percent: u32, confirmations: u32) -> (Play
     for _ in 0..1_000 {
         wait(&mut play, 60);
         let attack = play.attack().expect("it has begun").clone();
-        if attack.phase == Phase::Done {
+        if attack.race.phase() == Phase::Done {
             return (play, attack);
         }
     }
@@ -33,9 +35,10 @@ fn attacks_succeed_as_often_as_theory_says() {
         let (mut won, mut theory) = (0, 0.0);
         for seed in 0..ATTACKS {
             let (play, attack) = attacked(ideal(seed), share_percent, confirmations);
-            let verdict = attack.verdict.unwrap_or_else(|| panic!("seed {seed}: {:?}", attack.story));
+            let verdict =
+                attack.race.verdict().unwrap_or_else(|| panic!("seed {seed}: {:?}", attack.narration.story()));
             won += u32::from(verdict.double_spent);
-            theory = attack.probability_by_theory;
+            theory = attack.race.probability_by_theory();
             assert_eq!(play.world().violations(), Vec::<String>::new(), "seed {seed}");
         }
         let expected = f64::from(ATTACKS) * theory;
@@ -50,16 +53,16 @@ fn a_majority_takes_its_coin_back() {
     let mut settings = small(1);
     settings.payments_a_minute = 60;
     let (mut play, attack) = attacked(settings, 75, 2);
-    let verdict = attack.verdict.clone().expect("it has ended");
-    assert!(verdict.double_spent, "{:?}", attack.story);
-    assert!(verdict.reorg_depth >= 2 && attack.confirmations_seen >= 2, "{attack:?}");
-    assert_eq!(usize::try_from(attack.attacker_blocks), Ok(attack.blocks.len()));
-    assert!(attack.attacker_blocks > attack.honest_blocks, "{attack:?}");
+    let verdict = attack.race.verdict().cloned().expect("it has ended");
+    assert!(verdict.double_spent, "{:?}", attack.narration.story());
+    assert!(verdict.reorg_depth >= 2 && attack.race.confirmations_seen() >= 2, "{attack:?}");
+    assert_eq!(usize::try_from(attack.race.attacker_blocks()), Ok(attack.race.blocks().len()));
+    assert!(attack.race.attacker_blocks() > attack.race.honest_blocks(), "{attack:?}");
     assert!(play.take_news().iter().any(|news| news.what == What::Attackers));
     super::settle(&mut play);
     assert!(agree(&play), "{:?}", heights(&play));
     let chain = play.world().node(0).expect("it runs").chain();
-    assert!(attack.blocks.iter().all(|block| chain.is_active(&block.hash)), "her blocks are in the chain");
+    assert!(attack.race.blocks().iter().all(|block| chain.is_active(&block.hash)), "her blocks are in the chain");
 }
 
 /// Blocks take a tenth of their spacing from node to node, and the difficulty changes quickly.
@@ -69,15 +72,17 @@ fn the_bill_counts_the_blocks_that_pay_her() {
         let settings =
             Settings { spacing_seconds: 3, half_life_blocks: 10, delay: Delay::Constant { ms: 300 }, ..small(seed) };
         let (mut play, attack) = attacked(settings, if seed % 2 == 0 { 55 } else { 90 }, 2);
-        let verdict = attack.verdict.clone().expect("it has ended");
+        let verdict = attack.race.verdict().cloned().expect("it has ended");
         if !verdict.double_spent {
-            assert!(attack.attacker_is_too_far_behind(), "seed {seed}: {:?}", attack.story);
+            let end = json!(attack.narration.story().last());
+            let behind = end["values"]["behind"].as_u64().expect("a number");
+            assert!(behind >= u64::from(attack.race.terms().give_up_at), "seed {seed}: {:?}", attack.narration.story());
             continue;
         }
 
         super::settle(&mut play);
         let coins = play.world().hosts()[0].disk().coins_of(&play.people()[0].lock);
-        let rewards = coins.iter().filter(|(_, coin)| coin.coinbase && Some(coin.height) > attack.fork_height);
+        let rewards = coins.iter().filter(|(_, coin)| coin.coinbase && Some(coin.height) > attack.race.fork_height());
         assert_eq!(rewards.count(), verdict.attacker_blocks as usize, "seed {seed}");
         assert!(verdict.attacker_blocks > verdict.honest_blocks, "seed {seed}: {verdict:?}");
     }
@@ -91,12 +96,12 @@ fn a_lecturer_steps_through_an_attack() {
     let mut phases = Vec::new();
     for _ in 0..3 {
         for _ in 0..1_000 {
-            if play.attack().is_some_and(|attack| attack.waits_for.is_some()) {
+            if play.attack().is_some_and(|attack| attack.pacing.waits_for.is_some()) {
                 break;
             }
             wait(&mut play, 5);
         }
-        phases.extend(play.attack().and_then(|attack| attack.waits_for));
+        phases.extend(play.attack().and_then(|attack| attack.pacing.waits_for));
         assert!(play.take_news().iter().any(|news| news.what == What::Attackers), "a stage hears of it");
         let height = play.world().height(0);
         wait(&mut play, 500);
@@ -105,7 +110,7 @@ fn a_lecturer_steps_through_an_attack() {
     }
     assert_eq!(phases, [Phase::Paying, Phase::Shipped, Phase::Publishing]);
     wait(&mut play, 60);
-    let verdict = play.attack().and_then(|attack| attack.verdict.clone()).expect("it is over");
+    let verdict = play.attack().and_then(|attack| attack.race.verdict().cloned()).expect("it is over");
     assert!(verdict.double_spent, "{:?}", play.attack());
 }
 
@@ -118,8 +123,9 @@ fn one_attacker_at_a_time() {
     act(&mut play, Action::StopSelfish {});
     act(&mut play, Action::Attack { share: 0.3, confirmations: 3, steps: false });
     act(&mut play, Action::StopAttack {});
-    assert_eq!(play.attack().map(|attack| attack.phase), Some(Phase::Done));
-    let payment = play.attack().and_then(|attack| attack.payment_said.clone()).expect("a sentence");
+    assert_eq!(play.attack().map(|attack| attack.race.phase()), Some(Phase::Done));
+    let payment = json!(play.attack())["payment_said"].clone();
+    let payment: LocalizedMessage = serde_json::from_value(payment).expect("a sentence");
     assert_eq!(payment.to_string(), "Bob's payment is in the mempool, without a confirmation.");
     act(&mut play, Action::Eclipse { node: 0 });
 }

@@ -395,7 +395,7 @@ impl Asker {
             return None;
         }
         moment.play.run_until(story.look_at_ms + 10_000);
-        let verdict = moment.play.attack()?.verdict.clone().filter(|verdict| verdict.double_spent)?;
+        let verdict = moment.play.attack()?.race.verdict().cloned().filter(|verdict| verdict.double_spent)?;
         let values = json!({ "n": verdict.reorg_depth, "after": moment.confirmations(0, 0) });
         Some(Question {
             text: self.say("sheet.hidden", values.clone()),
@@ -413,7 +413,7 @@ fn attack_before_its_end(mut play: Play) -> Option<Story> {
     const MOST_SECONDS: u64 = 120;
     for second in 10..MOST_SECONDS {
         play.run_until(1_000 * second);
-        match play.attack()?.waits_for {
+        match play.attack()?.pacing.waits_for {
             Some(Phase::Publishing) => {
                 let mut story = play.story();
                 story.actions.push((1_000 * (second + 1), Action::GoOn {}));

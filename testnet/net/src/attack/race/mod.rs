@@ -1,5 +1,5 @@
 //! Carries out each step of [`double_spend`](super::double_spend) on real nodes, in the order of that story.
-//! [`AttackState`] decides when a step is due, as it does for the simulated nodes of the playground.
+//! [`RaceState::due`] says when a step is due, as it does for the simulated nodes of the playground.
 //!
 //! The theory needs a sharp start and a sharp end. So all miners pause while the attacker pays, and again while she
 //! publishes or gives up: see `pause.rs`.
@@ -18,7 +18,7 @@ use tally_primitives::units::FeeRate;
 use tally_process::files::FileLock;
 use tally_rpc::client::Client;
 use tally_testnet_core::attack::{
-    AttackState, AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, Phase, Terms,
+    AttackersNode, Chains, PUBLISHING_PAUSE_SECONDS, PaymentStatus, RaceState, Step, Terms,
 };
 use tally_testnet_core::crowd;
 use tally_testnet_core::languages::LocalizedMessage;
@@ -68,13 +68,6 @@ pub struct AttackContext<'a> {
     pub terms: Terms,
     /// Whether the control room says when each phase begins.
     pub steps: bool,
-}
-
-/// What the attacker does after a stretch of the race.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Decision {
-    Continue,
-    GiveUp,
 }
 
 /// Both sides of a running attack. Dropping it stops the attacker's node, and ends a pause.
@@ -134,7 +127,7 @@ impl<'a, 'r> Race<'a, 'r> {
 
         let mut report = |said: LocalizedMessage| {
             context.screen.tell(&said.to_string())?;
-            reporter.now.tell(Phase::Preparing, said);
+            reporter.now.narration.tell(said);
             reporter.sync()
         };
         let mut attacker = Attacker::start(layout, dir, programs, &honest, interrupts, &mut report)?;
@@ -149,7 +142,7 @@ impl<'a, 'r> Race<'a, 'r> {
         reporter.now.node = Some(AttackersNode { name: attacker.node.name.clone(), rpc });
 
         Ok(Race {
-            shown_lines: reporter.now.story.len(),
+            shown_lines: reporter.now.narration.story().len(),
             context,
             reporter,
             settings,
@@ -202,7 +195,7 @@ impl<'a, 'r> Race<'a, 'r> {
 
     /// Shows what the attacker plans, the hash rates of both sides, and the probability that she succeeds.
     pub(super) fn show_odds(&mut self) -> Result<(), Error> {
-        let probability = self.state().probability_by_theory;
+        let probability = self.state().probability_by_theory();
         let chance = json!({ "probability": format!("{probability:.4}") });
         // The theory holds if every block has the same target.
         let chance = if self.params.half_life_seconds.is_none() {
@@ -228,7 +221,7 @@ impl<'a, 'r> Race<'a, 'r> {
             "chance": chance,
             "risk": risk,
         });
-        self.state_mut().tell(Phase::Preparing, LocalizedMessage::new("story.begin", values));
+        self.reporter.now.narration.tell(LocalizedMessage::new("story.begin", values));
         self.show()
     }
 
@@ -250,14 +243,14 @@ impl<'a, 'r> Race<'a, 'r> {
 
     pub(super) fn send_to_honest_nodes(&mut self, payment: &SignedPayment) -> Result<(), Error> {
         self.paid_at = Instant::now();
-        self.state_mut().payment = Some(payment.txid);
+        self.reporter.now.race.note_payment(payment.txid);
         self.honest.send(&payment.hex)
     }
 
     /// The attacker's miner starts when the pause ends. Both branches are counted from `fork`.
     pub(super) fn start_private_branch(&mut self, fork: &Tip, payments: &Payments) -> Result<(), Error> {
-        self.state_mut().start_at(fork.height, fork.hash);
-        self.state_mut().paid(&payments.to_merchant.transaction, &payments.to_attacker.transaction);
+        self.reporter.now.race.start_at(fork.height, fork.hash);
+        self.reporter.now.paid(&payments.to_merchant.transaction, &payments.to_attacker.transaction);
 
         self.hashes_at_start = HashCounts::read(&self.attacker.node, &self.honest);
         self.is_racing = true;
@@ -267,49 +260,47 @@ impl<'a, 'r> Race<'a, 'r> {
         self.poll_tips()
     }
 
-    pub(super) fn watch_until_payment_is_confirmed(&mut self) -> Result<Decision, Error> {
-        self.watch_until(AttackState::has_enough_confirmations, Phase::Shipped)
+    pub(super) fn watch_until_payment_is_confirmed(&mut self) -> Result<Step, Error> {
+        self.watch_until_step_is_due()
     }
 
     pub(super) fn ship_goods(&mut self) -> Result<(), Error> {
-        self.state_mut().ship();
+        self.reporter.now.ship();
         self.show()
     }
 
     /// If she leads, the miners stay paused, so that she still leads when her blocks arrive.
-    pub(super) fn watch_until_attacker_leads(&mut self) -> Result<Decision, Error> {
-        while self.watch_until(AttackState::attacker_leads, Phase::Publishing)? == Decision::Continue {
+    pub(super) fn watch_until_attacker_leads(&mut self) -> Result<Step, Error> {
+        while self.watch_until_step_is_due()? == Step::Publish {
             // The merchant's wallet must see the payment before the reorg removes it.
             self.pause_miners()?;
             self.sync_merchants_wallet()?;
 
             self.poll_tips()?;
-            if self.state().attacker_leads() {
-                return Ok(Decision::Continue);
+            if self.state().due() == Step::Publish {
+                return Ok(Step::Publish);
             }
         }
-        Ok(Decision::GiveUp)
+        Ok(Step::GiveUp)
     }
 
-    /// Follows both branches until `is_due` holds and the lecturer has allowed the `next` phase. A last block may come
-    /// while a pause begins, so each condition is tested again during the pause.
-    fn watch_until(&mut self, is_due: fn(&AttackState) -> bool, next: Phase) -> Result<Decision, Error> {
+    /// Follows both branches until a step is due, and the lecturer has allowed its phase. A last block may come while a
+    /// pause begins, so the question is repeated during the pause.
+    fn watch_until_step_is_due(&mut self) -> Result<Step, Error> {
         loop {
-            let is_due = is_due(self.state());
-            if is_due && (next <= self.state().allowed || !self.has_lecturer()) {
-                self.state_mut().allow(next);
-                return Ok(Decision::Continue);
-            }
-
-            if !is_due && !self.state().attacker_is_too_far_behind() {
-                self.resume_miners()?;
-                self.context.interrupts.pause(POLL_EVERY)?;
-            } else if !self.state().is_paused {
-                self.pause_miners()?;
-            } else if is_due {
-                self.wait_for_lecturer(next)?;
-            } else {
-                return Ok(Decision::GiveUp);
+            let step = self.state().due();
+            match step.phase() {
+                Some(next) if self.reporter.now.pacing.allows(next) || !self.has_lecturer() => {
+                    self.reporter.now.pacing.allow(next);
+                    return Ok(step);
+                }
+                None if step == Step::Wait => {
+                    self.resume_miners()?;
+                    self.context.interrupts.pause(POLL_EVERY)?;
+                }
+                _ if !self.reporter.now.pacing.is_paused => self.pause_miners()?,
+                Some(next) => self.wait_for_lecturer(next)?,
+                None => return Ok(step),
             }
             self.poll_tips()?;
         }
@@ -317,7 +308,7 @@ impl<'a, 'r> Race<'a, 'r> {
 
     /// Publishes the attacker's branch: her node offers it to its peers, as every node would.
     pub(super) fn reconnect_attacker(&mut self) -> Result<(), Error> {
-        self.state_mut().publish();
+        self.reporter.now.publish();
         self.show()?;
         self.attacker.link(&self.honest)
     }
@@ -328,7 +319,7 @@ impl<'a, 'r> Race<'a, 'r> {
         let resume_at = Instant::now() + Duration::from_secs(PUBLISHING_PAUSE_SECONDS);
         loop {
             self.poll_tips()?;
-            if self.state().is_decided() {
+            if self.state().due() == Step::Judge {
                 return Ok(());
             }
 
@@ -344,7 +335,8 @@ impl<'a, 'r> Race<'a, 'r> {
         let seconds = self.paid_at.elapsed().as_secs_f64();
         self.is_racing = false;
         self.update_attackers_miner()?;
-        self.state_mut().measured_share = self.measure_share();
+        let measured_share = self.measure_share();
+        self.reporter.now.race.note_measured_share(measured_share);
 
         self.wait_for_last_blocks()?;
         self.poll_tips()?;
@@ -362,15 +354,15 @@ impl<'a, 'r> Race<'a, 'r> {
         }
         self.resume_miners()?;
 
-        let state = &mut self.reporter.now;
-        let gave_up = state.phase < Phase::Publishing;
-        let reorg_depth = double_spent.then(|| longest_disconnected(&tips, state.fork_height.unwrap_or_default()));
-        let verdict = state.conclude(&asked, reorg_depth, seconds, &self.params);
+        let gave_up = self.state().is_private();
+        let fork = self.state().fork_height().unwrap_or_default();
+        let reorg_depth = double_spent.then(|| longest_disconnected(&tips, fork));
+        let verdict = self.reporter.now.conclude(&asked, reorg_depth, seconds, &self.params);
 
         self.show_last_screen()?;
 
         let state = self.state();
-        Ok(Outcome { verdict, terms: state.terms, gave_up, shipped: state.has_shipped(), payment, conflict, asked })
+        Ok(Outcome { verdict, terms: state.terms(), gave_up, shipped: state.has_shipped(), payment, conflict, asked })
     }
 
     /// Ends a race that was interrupted or has failed, and finds out what became of the merchant's payment.
@@ -379,10 +371,10 @@ impl<'a, 'r> Race<'a, 'r> {
         self.attacker.stop();
         self.honest.shorten_merchants_time_limit();
 
-        let Some(payment) = self.state().payment else {
+        let Some(payment) = self.state().payment() else {
             return PaymentStatus::NotSent;
         };
-        let conflict = self.state().conflict.unwrap_or_default();
+        let conflict = self.state().conflict().unwrap_or_default();
         let status = self.honest.merchants().status_of(&payment, &conflict).unwrap_or(PaymentStatus::Unknown);
 
         if status == PaymentStatus::Replaced {
@@ -395,25 +387,21 @@ impl<'a, 'r> Race<'a, 'r> {
 
 /// What all steps share: polling the nodes, and showing the race.
 impl Race<'_, '_> {
-    fn state(&self) -> &AttackState {
-        &self.reporter.now
-    }
-
-    fn state_mut(&mut self) -> &mut AttackState {
-        &mut self.reporter.now
+    fn state(&self) -> &RaceState {
+        &self.reporter.now.race
     }
 
     /// Updates the state from the tips of both branches, and shows it. Before and after the race it only supervises.
     fn poll_tips(&mut self) -> Result<(), Error> {
         self.supervise()?;
-        let AttackState { fork_height: Some(fork), payment: Some(payment), phase, .. } = *self.state() else {
+        let (Some(fork), Some(payment)) = (self.state().fork_height(), self.state().payment()) else {
             return Ok(());
         };
-        if phase == Phase::Done {
+        if self.state().is_finished() {
             return Ok(());
         }
 
-        let mut chains = self.state().chains.clone();
+        let mut chains = self.state().chains().clone();
         let honest_tip = self.poll_honest_nodes(&payment, &mut chains)?;
 
         let attacker_tip = self.attacker.node.tip()?;
@@ -422,12 +410,12 @@ impl Race<'_, '_> {
             chains.work = attacker_tip.work;
         }
 
-        chains.published = match self.state().blocks.first() {
-            Some(first) if phase == Phase::Publishing => self.honest.have_branch(first, chains.blocks.last())?,
+        chains.published = match self.state().blocks().first() {
+            Some(first) if !self.state().is_private() => self.honest.have_branch(first, chains.blocks.last())?,
             _ => Some(false),
         };
 
-        self.state_mut().see(chains);
+        self.reporter.now.race.see(chains);
         if !self.state().has_begun() {
             self.move_fork(&honest_tip)?;
         }
@@ -446,7 +434,7 @@ impl Race<'_, '_> {
         }
 
         // She decides only during a pause, so the other nodes are not asked at other times.
-        let tips = if self.state().is_paused { self.honest.tips()? } else { vec![tip] };
+        let tips = if self.reporter.now.pacing.is_paused { self.honest.tips()? } else { vec![tip] };
         for tip in tips {
             chains.add_honest_tip(tip.height, tip.work);
         }
@@ -476,7 +464,7 @@ impl Race<'_, '_> {
         self.attacker.catch_up(self.honest.merchants(), tip)?;
         // If the attacker found a block before this one arrived, her node stays on her own, and the race has begun.
         if self.attacker.node.block_at(tip.height)? == Some(tip.hash) {
-            self.state_mut().start_at(tip.height, tip.hash);
+            self.reporter.now.race.start_at(tip.height, tip.hash);
         }
         Ok(())
     }
@@ -501,8 +489,8 @@ impl Race<'_, '_> {
         }
 
         let now = &self.reporter.now;
-        let new_lines = &now.story[self.shown_lines..];
-        self.shown_lines = now.story.len();
+        let new_lines = &now.narration.story()[self.shown_lines..];
+        self.shown_lines = now.narration.story().len();
         self.context.screen.show(now, new_lines)
     }
 }

@@ -48,7 +48,7 @@ impl Race<'_, '_> {
         }
 
         // The control room pauses the phones of a class.
-        self.state_mut().is_paused = true;
+        self.reporter.now.pacing.is_paused = true;
         self.reporter.sync()?;
         self.wait_for_last_blocks()
     }
@@ -74,7 +74,7 @@ impl Race<'_, '_> {
         self.are_miners_paused = false;
         self.update_attackers_miner()?;
 
-        self.state_mut().is_paused = false;
+        self.reporter.now.pacing.is_paused = false;
         self.reporter.sync()
     }
 
@@ -111,27 +111,27 @@ impl Race<'_, '_> {
             if self.context.steps {
                 self.wait_for_page(next)?;
             } else {
-                self.state_mut().waits_for_enter = Some(next);
+                self.reporter.now.pacing.waits_for_enter = Some(next);
                 self.wait_for_enter(next)?;
             }
         }
 
-        self.state_mut().allow(next);
+        self.reporter.now.pacing.allow(next);
         self.reporter.sync()
     }
 
     fn wait_for_page(&mut self, next: Phase) -> Result<(), Error> {
         let before = self.reporter.pace.steps;
-        self.state_mut().waits_for = Some(next);
+        self.reporter.now.pacing.waits_for = Some(next);
         self.poll_until(|race| Ok(race.reporter.pace.steps != before))
     }
 
     /// In a lesson it stays until Enter. A page that is opened in the meantime shows it too.
     pub(super) fn show_last_screen(&mut self) -> Result<(), Error> {
-        self.state_mut().waits_for_enter = self.context.screen.is_lesson().then_some(Phase::Done);
+        self.reporter.now.pacing.waits_for_enter = self.context.screen.is_lesson().then_some(Phase::Done);
         let shown = self.show().and_then(|()| self.wait_for_enter(Phase::Done));
 
-        self.state_mut().waits_for_enter = None;
+        self.reporter.now.pacing.waits_for_enter = None;
         shown.and(self.reporter.sync())
     }
 

@@ -1,5 +1,5 @@
-//! The 51 % attack on simulated nodes. [`AttackState`] says what to do next, as it does for the real nodes of
-//! `testnet attack`.
+//! The 51 % attack on simulated nodes. The race in [`AttackState`] says which step is due, as it does for the real
+//! nodes of `testnet attack`.
 
 use serde_json::json;
 use tally_node_core::node::Node;
@@ -60,10 +60,10 @@ impl Race {
         let terms = terms(f64::from(share_percent) / 100.0, confirmations, None);
         let mut shown = AttackState::new(terms, probability(&terms), date_ms(world.now().as_millis()));
         if !steps {
-            shown.allow(Phase::Done);
+            shown.pacing.allow(Phase::Done);
         }
         shown.node = Some(AttackersNode { name: name_of(world, attacker_host(world)), rpc: String::new() });
-        shown.story.push(LocalizedMessage::new("story.attacker", json!({ "percent": share_percent })));
+        shown.narration.tell(LocalizedMessage::new("story.attacker", json!({ "percent": share_percent })));
 
         Race { shown, share_percent, alarm, polls: 0, paid_at: world.now(), published_at: None, is_over: false }
     }
@@ -79,34 +79,46 @@ impl Race {
     /// Looks at the chains, and takes the next step of the attack if one is due.
     pub fn advance(&mut self, world: &mut World, mining: &mut Mining, people: &People) {
         self.observe_chains(world, people);
-        if self.shown.waits_for.is_some() {
+        if self.shown.pacing.waits_for.is_none() {
+            self.take_due_step(world, mining, people);
+        }
+    }
+
+    fn take_due_step(&mut self, world: &mut World, mining: &mut Mining, people: &People) {
+        let step = self.shown.race.due();
+        if let Some(next) = step.phase()
+            && !self.shown.pacing.allows(next)
+        {
+            self.shown.pacing.waits_for = Some(next);
+            self.set_paused(world, mining, true);
             return;
         }
 
-        match self.shown.next_step() {
+        match step {
             Step::Wait => {
                 let undecided_for = self.published_at.map_or(0, |at| world.now().micros_since(at));
                 if undecided_for >= PUBLISH_MICROS {
                     self.conclude(world, people);
-                } else if undecided_for >= PUBLISHING_PAUSE_MICROS && self.shown.is_paused {
+                } else if undecided_for >= PUBLISHING_PAUSE_MICROS && self.shown.pacing.is_paused {
                     self.set_paused(world, mining, false);
                 }
             }
-            Step::Ask(phase) => {
-                self.shown.waits_for = Some(phase);
-                self.set_paused(world, mining, true);
-            }
             Step::Pay => self.pay_when_in_sync(world, mining, people),
+            Step::Ship => {
+                self.shown.ship();
+                // The attacker may already lead, or be too far behind.
+                self.take_due_step(world, mining, people);
+            }
             Step::Publish => self.publish(world, mining),
-            Step::Judge => self.conclude(world, people),
+            Step::GiveUp | Step::Judge => self.conclude(world, people),
         }
     }
 
     /// Allows the phase for which the attack waits. Fails if it does not wait.
     pub fn resume(&mut self, world: &mut World, mining: &mut Mining) -> Result<(), Refusal> {
-        let phase = self.shown.waits_for.ok_or(Refusal::plain("refusal.no-wait"))?;
+        let phase = self.shown.pacing.waits_for.ok_or(Refusal::plain("refusal.no-wait"))?;
 
-        self.shown.allow(phase);
+        self.shown.pacing.allow(phase);
         self.set_paused(world, mining, false);
         Ok(())
     }
@@ -116,13 +128,13 @@ impl Race {
         let status = self.payment_status(world, people);
 
         self.shown.end_early(json!(reason));
-        self.shown.tell_payment(status);
+        self.shown.narration.tell_payment(status);
         self.is_over = true;
     }
 
     /// While an attack waits for the lecturer or publishes, all miners pause.
     fn set_paused(&mut self, world: &mut World, mining: &mut Mining, is_paused: bool) {
-        self.shown.is_paused = is_paused;
+        self.shown.pacing.is_paused = is_paused;
         mining.set_paused(world, is_paused);
 
         // While nobody mines, nothing else would tell that the attack waits.
@@ -167,7 +179,7 @@ impl Race {
 
         let fork = running_node(world, merchant)?.chain().tip();
         self.paid_at = world.now();
-        self.shown.start_at(fork.height, fork.hash);
+        self.shown.race.start_at(fork.height, fork.hash);
         self.shown.paid(&double_spend.payment, &double_spend.conflict);
 
         mining.add_attacker(world, attacker, self.share_percent);
@@ -180,29 +192,29 @@ impl Race {
         let attacker = attacker_host(world);
 
         world.follow([merchant, attacker]);
-        self.shown.see(chains);
+        self.shown.race.see(chains);
 
         // An honest block may come without the payment, from a node that was down when the attacker paid. She builds on
         // that block.
-        if !self.shown.has_begun() {
+        if !self.shown.race.has_begun() {
             copy_missing_blocks(world, merchant, attacker);
             if let Some(node) = world.node(attacker) {
                 let tip = node.chain().tip();
-                self.shown.start_at(tip.height, tip.hash);
+                self.shown.race.start_at(tip.height, tip.hash);
             }
         }
     }
 
     /// `None` before the payment, and while the merchant's or the attacker's node is down.
     fn read_chains(&self, world: &World, people: &People) -> Option<Chains> {
-        let fork = self.shown.fork_height?;
-        let payment = self.shown.payment?;
+        let fork = self.shown.race.fork_height()?;
+        let payment = self.shown.race.payment()?;
         let merchant = merchant_node(world, people);
         let honest = world.node(merchant)?;
         let attacker = world.node(attacker_host(world))?;
 
         let blocks = attacker_blocks(world, people, fork);
-        let published = if is_active(honest, self.shown.blocks.first()) {
+        let published = if is_active(honest, self.shown.race.blocks().first()) {
             // Her node stops after the verdict, so that must wait for her last block.
             is_active(honest, blocks.last()).then_some(true)
         } else {
@@ -225,6 +237,7 @@ impl Race {
 
     /// The attacker's node connects to honest ones, which then switch to the chain with more work.
     fn publish(&mut self, world: &mut World, mining: &mut Mining) {
+        self.shown.publish();
         self.set_paused(world, mining, true);
 
         for node in attacker_peers(world) {
@@ -238,12 +251,13 @@ impl Race {
 
     /// Ends the attack with a verdict, by what the merchant's node sees.
     fn conclude(&mut self, world: &World, people: &People) {
-        let AttackState { fork_height: Some(fork), conflict: Some(conflict), honest_blocks, .. } = self.shown else {
+        let race = &self.shown.race;
+        let (Some(fork), Some(conflict)) = (race.fork_height(), race.conflict()) else {
             return;
         };
 
         let merchant = merchant_node(world, people);
-        let replaced = (confirmations(world, merchant, &conflict, fork) > 0).then_some(honest_blocks);
+        let replaced = (confirmations(world, merchant, &conflict, fork) > 0).then_some(race.honest_blocks());
         let took_ms = world.now().micros_since(self.paid_at) / 1_000;
 
         self.shown.conclude(&name_of(world, merchant), replaced, took_ms as f64 / 1_000.0, world.params());
@@ -251,8 +265,8 @@ impl Race {
     }
 
     fn payment_status(&self, world: &World, people: &People) -> PaymentStatus {
-        let AttackState { fork_height: Some(fork), payment: Some(payment), conflict: Some(conflict), .. } = self.shown
-        else {
+        let race = &self.shown.race;
+        let (Some(fork), Some(payment), Some(conflict)) = (race.fork_height(), race.payment(), race.conflict()) else {
             return PaymentStatus::NotSent;
         };
 

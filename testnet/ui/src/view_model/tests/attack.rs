@@ -1,7 +1,7 @@
 //! The blocks of an attacker.
 
 use tally_primitives::units::Height;
-use tally_testnet_core::attack::{AttackState, AttackersNode, PrivateBlock};
+use tally_testnet_core::attack::{AttackState, AttackersNode, Chains, PrivateBlock};
 
 use super::{START_MS, block, described, hash, model, spread};
 use crate::model::Event;
@@ -11,10 +11,11 @@ fn an_attackers_blocks_are_private_until_published() {
     let mut model = model();
     let private =
         |&number: &u8| PrivateBlock { hash: hash(number), prev: hash(number - 1), height: Height::new(number.into()) };
-    let chain = |numbers: &[u8]| AttackState {
-        node: Some(AttackersNode { name: "attacker".to_owned(), rpc: String::new() }),
-        blocks: numbers.iter().map(private).collect(),
-        ..AttackState::default()
+    let chain = |numbers: &[u8]| {
+        let node = AttackersNode { name: "attacker".to_owned(), rpc: String::new() };
+        let mut attack = AttackState { node: Some(node), ..AttackState::default() };
+        attack.race.see(Chains { blocks: numbers.iter().map(private).collect(), ..Chains::default() });
+        attack
     };
     model.attack(Some(chain(&[1])), START_MS + 10);
     model.attack(Some(chain(&[1, 2])), START_MS + 20);

@@ -9,7 +9,7 @@ use tally_primitives::random::Random;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 use tally_testnet_core::attack::formula::{probability, terms};
-use tally_testnet_core::attack::{AttackState, Chains, Phase, PrivateBlock, Step, Terms};
+use tally_testnet_core::attack::{AttackState, Chains, PrivateBlock, Step, Terms};
 use tally_testnet_core::words::whole;
 
 /// Of the honest miners, in H/s.
@@ -49,8 +49,7 @@ fn she_publishes(params: &Params, terms: Terms, random: &mut Random) -> bool {
     let hash = BlockHash::from_bytes([1; 32]);
     let payment = Transaction::coinbase(FORK, b"", Vec::new());
     let mut attack = AttackState::new(terms, probability(&terms), 0);
-    attack.allow(Phase::Done);
-    attack.start_at(FORK, hash);
+    attack.race.start_at(FORK, hash);
     attack.paid(&payment, &payment);
 
     let mut chains = Chains { honest: (FORK, fork.work), published: Some(false), ..Chains::default() };
@@ -68,8 +67,11 @@ fn she_publishes(params: &Params, terms: Terms, random: &mut Random) -> bool {
             honest = honest.next(params, honest_rate, random);
         }
 
-        attack.see(chains.clone());
-        match attack.next_step() {
+        attack.race.see(chains.clone());
+        if attack.race.due() == Step::Ship {
+            attack.ship();
+        }
+        match attack.race.due() {
             Step::Wait => {}
             step => return step == Step::Publish,
         }
