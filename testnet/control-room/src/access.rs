@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use subtle::ConstantTimeEq;
 use tally_net::attack::Pace;
+use tally_net::files::holder::Holder;
 use tally_net::files::{self, Error, Kind, Layout};
 use tally_net::network::saved::restore;
 use tally_net::testnet::Outcome;
@@ -247,7 +248,11 @@ pub fn look(layout: &Layout) -> Result<Snapshot, Error> {
 /// The control room of a network that runs.
 pub fn of_running(layout: &Layout) -> Result<ControlFile, Error> {
     layout.require_running()?;
-    ControlFile::load(layout)?.ok_or_else(|| Error::NoControls { dir: layout.dir().to_owned() })
+
+    // An `up` opens its room before it names its options, and closes it after it has withdrawn them.
+    let is_ready = Holder::load(layout).is_some_and(|holder| holder.options.is_some());
+    let dir = layout.dir().to_owned();
+    ControlFile::load(layout)?.ok_or(if is_ready { Error::NoControls { dir } } else { Error::Busy { dir } })
 }
 
 fn agent(layout: &Layout, file: &ControlFile) -> ureq::Agent {

@@ -10,6 +10,7 @@ use tally_net::files::{self, Error, Layout};
 use tally_net::network::{Clock, Programs};
 use tally_net::nodes::{end_child, end_ours};
 use tally_primitives::sync::lock;
+use tally_process::files::is_held;
 use tally_process::system::CommandExt;
 use tally_process::threads;
 use tally_process::waiting::until;
@@ -267,8 +268,7 @@ impl AttackProcess {
 
 /// Whether an attack on this network runs: it holds the lock of the attacker's directory.
 pub fn is_running(layout: &Layout) -> bool {
-    let attackers = Layout::open(Some(&layout.attackers_dir()));
-    attackers.is_ok_and(|attackers| attackers.is_locked().unwrap_or(true))
+    is_held(&layout.attack_lock())
 }
 
 fn pid_of_attack(layout: &Layout) -> Option<u32> {

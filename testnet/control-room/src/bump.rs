@@ -4,17 +4,13 @@
 //! refuse if another transaction would disappear. Only the wallet can tell: it knows the payments that the node lacks,
 //! and its lock keeps out new ones.
 
-use std::sync::Mutex;
-
 use serde::Deserialize;
 use serde_json::json;
 use tally_net::files::{Error, Kind};
-use tally_net::network::{Wallet, people};
 use tally_net::nodes::client;
 use tally_net::testnet::Testnet;
 use tally_present::human::ShortId;
 use tally_primitives::hash::Txid;
-use tally_primitives::sync::lock;
 use tally_primitives::units::Amount;
 use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::answer::{Answer, Payment};
@@ -27,41 +23,38 @@ enum WalletAnswer {
     Refused { raise_instead: Txid, amount: Option<Amount> },
 }
 
-#[derive(Default)]
-pub struct Bumper {
-    /// Held from the check until the node has the replacement, so that two equal requests raise the fee once.
-    turn: Mutex<()>,
-}
+pub fn bump(net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
+    let payer = net.person(from)?;
 
-impl Bumper {
-    pub fn bump(&self, net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
-        let payer = net.person(from)?;
+    // From the check until the node has the replacement, so that two equal requests raise the fee once.
+    let _turn = payer.wait_for_turn();
+    let nodes = net.status().processes.nodes;
 
-        let _turn = lock(&self.turn);
-        let nodes = net.supervisor().state().nodes;
-        let own_node = people::home_node(&net.layout, &payer.name, nodes.len());
-
-        // As in the wallet, the first node that answers decides.
-        for index in (own_node..nodes.len()).chain(0..own_node) {
-            let Some(client) = client(&net.layout, &nodes[index]) else { continue };
-            let Ok(refusal) = find_refusal(&client, txid) else { continue };
-            if let Some(refusal) = refusal {
-                return Err(refusal.into());
-            }
-
-            let wallet = Wallet::of(&net.programs.wallet, &net.layout, &payer.name).by_way_of(&nodes, index);
-            return match wallet.ask(&["bump", "--keep-descendants", "--yes", "--json", &txid.to_string()]) {
-                Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.obstacles(), ..sent })),
-                Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
-                Err(error) if error.kind() == Kind::NotEnoughFunds => {
-                    Err(Refusal::plain("refusal.bump-money").with_code(error.exit_code()).into())
-                }
-                // A block may have confirmed it since the check.
-                Err(error) => Err(find_refusal(&client, txid).ok().flatten().map_or(error, Error::from)),
-            };
+    // As in the wallet, the first node that answers decides.
+    for index in (payer.home..nodes.len()).chain(0..payer.home) {
+        let Some(client) = client(&net.layout, &nodes[index]) else { continue };
+        let Ok(refusal) = find_refusal(&client, txid) else { continue };
+        if let Some(refusal) = refusal {
+            return Err(refusal.into());
         }
-        Err(Refusal::plain("pay.no-node").with_code(Kind::NodeUnreachable.exit_code()).into())
+
+        return match payer.wallet_by_way_of(index).ask(&[
+            "bump",
+            "--keep-descendants",
+            "--yes",
+            "--json",
+            &txid.to_string(),
+        ]) {
+            Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.status().obstacles(), ..sent })),
+            Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
+            Err(error) if error.kind() == Kind::NotEnoughFunds => {
+                Err(Refusal::plain("refusal.bump-money").with_code(error.exit_code()).into())
+            }
+            // A block may have confirmed it since the check.
+            Err(error) => Err(find_refusal(&client, txid).ok().flatten().map_or(error, Error::from)),
+        };
     }
+    Err(Refusal::plain("pay.no-node").with_code(Kind::NodeUnreachable.exit_code()).into())
 }
 
 /// Names the later payment by its amount too, which is what the page shows first.

@@ -1,16 +1,17 @@
 //! Carries out the controls, for the page and for the subcommands.
 
 use std::collections::BTreeSet;
+use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use tally_kernels::NonceSearch;
 use tally_net::attack::Pace;
 use tally_net::files::{Error, Kind};
-use tally_net::network::people;
 use tally_net::network::saved::restore::{Reply, Request};
-use tally_net::nodes::{delay, raw_block};
-use tally_net::testnet::{Outcome, PayOptions, Testnet};
+use tally_net::nodes::{NOT_FOLLOWED, delay, raw_block};
+use tally_net::owner::{Event, Status};
+use tally_net::testnet::{self, Decision, MiningJob, Outcome, PayOptions, Restore, Testnet};
 use tally_present::miner_name::MinerName;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
@@ -31,9 +32,9 @@ use tally_ui::view_model::Parties;
 
 use crate::access::AttackReply;
 use crate::attack::{AttackProcess, attack_runs, is_running};
-use crate::bump::Bumper;
+use crate::bump::bump;
 use crate::class::Class;
-use crate::hub::Hub;
+use crate::hub::{Hub, wallet_views};
 use crate::rush_hour::RushHour;
 
 pub struct Controls {
@@ -41,16 +42,19 @@ pub struct Controls {
     pub hub: Arc<Hub>,
     pub class: Option<Class>,
     pub attack: AttackProcess,
-    pub bumper: Bumper,
     pub rush_hour: Arc<RushHour>,
-    pub miner_speed: Mutex<MinerSpeed>,
+    miner_speed: Mutex<MinerSpeed>,
+    /// Locked while they are shown, so that the page gets them in order.
+    events: Mutex<Receiver<Event>>,
+    /// A `mine` that has answered with a part of its blocks.
+    unfinished_mining: Mutex<Option<MiningJob>>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub struct MinerSpeed {
+struct MinerSpeed {
     pace: Pace,
     /// Whether an attack has reported a pause. The page shows it, and the phones follow it. The nodes' miners are
-    /// paused by their supervisor.
+    /// paused by their owner.
     is_held: bool,
     /// Whether that attack waits for the control `go_on`.
     can_go_on: bool,
@@ -63,28 +67,42 @@ impl MinerSpeed {
 }
 
 impl Controls {
+    pub fn new(net: &Arc<Testnet>, hub: &Arc<Hub>, class: Option<Class>) -> Arc<Controls> {
+        Arc::new(Controls {
+            net: Arc::clone(net),
+            hub: Arc::clone(hub),
+            class,
+            attack: AttackProcess::default(),
+            rush_hour: RushHour::new(net, hub),
+            miner_speed: Mutex::default(),
+            events: Mutex::new(net.watch()),
+            unfinished_mining: Mutex::default(),
+        })
+    }
+
     /// Carries out a control. If there is a class, it takes those that concern its phones.
     pub fn run(&self, action: &Action) -> Result<Outcome, Error> {
         self.hub.note_use();
-        let were_cut = self.net.supervisor().wiring().cut.clone();
-        let earlier_warning = if ends_relay(action) { self.net.settle_if_seeded() } else { None };
+        let were_cut = Vec::from_iter(self.net.status().desired.cut_links());
+        let earlier_warning = if ends_relay(action) { self.net.relay().settle_if_seeded() } else { None };
 
         let class_answer = self.class.as_ref().and_then(|class| class.control(action));
         let outcome = class_answer.map_or_else(|| self.dispatch(action), |answer| answer.map(Outcome::from));
-        self.show_network();
+        self.show_events();
 
         // Only afterwards, so that the page shows the healed links before the reorg.
         if matches!(action, Action::Heal { .. }) {
-            self.net.wait_for_links(|link| were_cut.contains(link));
+            self.net.links().wait_until_connected(&were_cut);
         }
 
         let Outcome { answer, warning } = outcome?;
-        let later_warning = if begins_relay(action) { self.net.settle_if_seeded() } else { None };
+        let later_warning = if begins_relay(action) { self.net.relay().settle_if_seeded() } else { None };
         Ok(Outcome { answer, warning: earlier_warning.or(warning).or(later_warning) })
     }
 
     #[expect(clippy::too_many_lines, reason = "a table with one arm for each control")]
     fn dispatch(&self, action: &Action) -> Result<Outcome, Error> {
+        let links = self.net.links();
         let answer = match action {
             Action::Mine { node, blocks } => return self.mine(node, blocks.unwrap_or(1)),
             Action::Pay { from, to, amount, node, fee_rate, confirm_within } => {
@@ -95,26 +113,23 @@ impl Controls {
                 };
                 self.pay(from, to, amount, options)
             }
-            Action::Bump { from, txid } => self.bumper.bump(&self.net, from, txid),
+            Action::Bump { from, txid } => bump(&self.net, from, txid),
             Action::Limit { node, rate } => self.limit(node, *rate),
-            Action::Cut { a, b } => Ok(self.net.set_cut(&[self.net.link(a, b)?], true)),
-            Action::Slow { a, b, seconds } => self.net.slow(self.net.link(a, b)?, delay(*seconds)?),
-            Action::Heal { a: Some(a), b: Some(b) } => Ok(self.net.set_cut(&[self.net.link(a, b)?], false)),
-            Action::Heal { a: None, b: None } => Ok(self.net.heal_links()),
+            Action::Cut { a, b } => Ok(links.cut(&[links.between(a, b)?])),
+            Action::Slow { a, b, seconds } => links.slow(links.between(a, b)?, delay(*seconds)?),
+            Action::Heal { a: Some(a), b: Some(b) } => Ok(links.heal(&[links.between(a, b)?])),
+            Action::Heal { a: None, b: None } => Ok(links.heal_all()),
             Action::Heal { .. } => Err(Refusal::plain("refusal.one-end").into()),
             Action::Partition { side } => self.partition(side),
-            Action::Kill { node } => self.net.kill(node),
-            Action::Start { node } => self.net.start_node(node),
-            Action::Restart { node } => self.net.restart(node),
-            Action::Upgrade { node } => self.net.upgrade(node),
+            Action::Kill { node } => self.net.node(node)?.kill(),
+            Action::Start { node } => self.net.node(node)?.start(),
+            Action::Restart { node } => self.net.node(node)?.restart(),
+            Action::Upgrade { node } => self.net.node(node)?.upgrade(),
             Action::MineWrong { node } => self.mine_wrong(node),
             Action::Attack { share, confirmations, steps } => self.start_attack(*share, *confirmations, *steps),
             Action::GoOn {} => self.go_on(),
             Action::StopAttack {} => self.stop_attack(),
-            Action::Speed { factor } => {
-                self.set_speed(*factor)?;
-                Ok(Answer::Speed { factor: *factor, obstacles: self.net.obstacles() })
-            }
+            Action::Speed { factor } => self.set_speed(*factor),
             // The crowd begins with a block on demand, which would change the race.
             Action::Crowd { on: true } if is_running(&self.net.layout) => Err(attack_runs()),
             Action::Crowd { on: true } => self.rush_hour.begin(),
@@ -155,7 +170,7 @@ impl Controls {
         self.attack.require_no_attack(&self.net.layout)?;
 
         // An attack is a race against the other miners.
-        if self.speed() <= 0.0 {
+        if self.net.status().desired.speed <= 0.0 {
             self.set_speed(1.0)?;
         }
         self.attack.start(&self.net.programs, &self.net.layout, share, confirmations, steps)
@@ -206,11 +221,6 @@ impl Controls {
         AttackReply { pace: lock(&self.miner_speed).pace, must_stop }
     }
 
-    /// The speed that the user has chosen for all miners.
-    pub fn speed(&self) -> f64 {
-        lock(&self.miner_speed).pace.speed
-    }
-
     /// A killed attack cannot report its end. The page would show it forever, and the phones would stay paused.
     fn forget_unfinished_attack(&self) {
         if self.attack.stop_watching() {
@@ -223,8 +233,10 @@ impl Controls {
         if is_running(&self.net.layout) {
             return Err(attack_runs());
         }
-        self.net.settle_if_seeded();
-        self.net.save()
+        self.net.relay().settle_if_seeded();
+        let saved = testnet::save(&self.net);
+        self.show_events();
+        saved
     }
 
     /// Takes the network back to a saved state, unless it is under attack or has a class.
@@ -238,20 +250,16 @@ impl Controls {
         }
 
         self.hub.note_use();
-        let reply = self.net.restore(request, || {
-            self.rush_hour.end();
-            self.hub.start_again(&people::all(&self.net.layout, &self.net.settings).unwrap_or_default());
-        })?;
-        self.resume().map(|()| reply)
-    }
+        let restore = match Restore::decide(&self.net, request)? {
+            Decision::Question(question) => return Ok(question),
+            Decision::Decided(restore) => restore,
+        };
 
-    /// Continues a saved network: the page learns the hash rates, and an attack the speed of the miners.
-    pub fn resume(&self) -> Result<(), Error> {
-        self.mend();
-        self.show_limits();
-
-        let speed = self.net.supervisor().conditions().speed;
-        self.set_speed(speed)
+        // The crowd must not pay on the restored chain.
+        self.rush_hour.end();
+        let reply = restore.finish();
+        self.show_events();
+        reply
     }
 
     fn mine(&self, name: &str, blocks: u32) -> Result<Outcome, Error> {
@@ -259,7 +267,13 @@ impl Controls {
         let most = if self.rush_hour.is_on() { 1 } else { blocks };
         self.rush_hour.cap(name);
 
-        let outcome = self.net.generate(name, blocks, most)?;
+        let unfinished = lock(&self.unfinished_mining).take_if(|job| job.is_continued_by(name, blocks));
+        let mut job = unfinished.map_or_else(|| MiningJob::new(&self.net, name, blocks), Ok)?;
+        let outcome = job.run(&self.net, most)?;
+        if !job.is_done() {
+            *lock(&self.unfinished_mining) = Some(job);
+        }
+
         if let Answer::Mined { hash, blocks, .. } = outcome.answer {
             self.hub.with(|model, _| model.ordered(hash, blocks));
         }
@@ -268,57 +282,72 @@ impl Controls {
     }
 
     fn limit(&self, name: &str, rate: f64) -> Result<Answer, Error> {
-        let answer = self.net.limit(name, rate);
-        self.show_limits();
-        answer
-    }
-
-    fn show_limits(&self) {
-        let rates = self.net.supervisor().conditions().hashrates;
-        self.hub.with(|model, _| {
-            for (node, rate) in rates.into_iter().enumerate() {
-                model.limited(node, rate);
-            }
-        });
+        let node = self.net.node(name)?;
+        let answer = node.limit(rate)?;
+        self.hub.with(|model, _| model.limited(node.index, rate));
+        Ok(answer)
     }
 
     fn partition(&self, side: &[String]) -> Result<Answer, Error> {
-        let side = side.iter().map(|name| Ok(self.net.node(name)?.0)).collect::<Result<BTreeSet<usize>, Error>>()?;
-        let between = self.net.links_across(|node| side.contains(&node));
+        let side =
+            side.iter().map(|name| Ok(self.net.node(name)?.index)).collect::<Result<BTreeSet<usize>, Error>>()?;
+        let between = self.net.links().across(|node| side.contains(&node));
         if between.is_empty() {
             return Err(Refusal::plain("refusal.one-side").into());
         }
 
-        Ok(self.net.set_cut(&between, true))
+        Ok(self.net.links().cut(&between))
     }
 
-    /// Shows the processes and the links as they are now.
-    fn show_network(&self) {
-        // Under the lock, so that the room learns of all changes in their order.
-        let supervisor = self.net.supervisor();
-        self.hub.set_nodes(&supervisor.state().nodes);
-        self.hub.with(|model, _| {
-            model.cut_only(&supervisor.wiring().cut);
-            model.slow_only(&supervisor.wiring().slow());
+    /// Shows on the page what the network's owner has reported since the last call.
+    pub fn show_events(&self) {
+        let events = lock(&self.events);
+        for event in events.try_iter() {
+            match event {
+                Event::Changed(status) => self.show_status(&status),
+                Event::Restored(status) => {
+                    self.hub.start_again(&status.people);
+                    self.show_status(&status);
+                }
+                Event::Surveyed(survey) => self.hub.with(|model, _| model.set_condition(survey.state.sentences())),
+                Event::Notice(said) => self.hub.with(|model, _| model.say(said)),
+            }
+        }
+    }
+
+    fn show_status(&self, status: &Status) {
+        let Status { desired, processes, people, .. } = status;
+        let mut miners = lock(&self.miner_speed);
+        miners.pace.speed = desired.speed;
+
+        self.hub.set_nodes(&processes.nodes);
+        self.hub.with(|model, now_ms| {
+            model.cut_only(&desired.cut_links());
+            model.slow_only(&desired.slow_links());
+            model.set_wallets(wallet_views(people, processes.nodes.len()));
+            model.speed(miners.current(), now_ms);
+
+            // A node that runs reports its own limit.
+            for (index, node) in desired.nodes.iter().enumerate() {
+                if model.node(index).is_some_and(|view| view.limit.is_none()) {
+                    model.limited(index, node.hash_rate);
+                }
+            }
         });
-    }
 
-    /// Repairs links that are not as they should be. Call it regularly.
-    pub fn mend(&self) {
-        self.show_network();
-        for link in self.hub.with(|model, now_ms| model.wrong_links(now_ms)) {
-            // If this fails, the link is found again at a later call.
-            let _ = self.net.mend(link);
+        self.tell_phones(*miners);
+        if let Some(class) = &self.class {
+            class.follow(status);
         }
     }
 
     /// Mines a block whose coinbase commits to wrong filters, and gives it to a node that does not know this rule.
     fn mine_wrong(&self, name: &str) -> Result<Answer, Error> {
-        let (index, node) = self.net.node(name)?;
-        if !self.net.supervisor().has_old_rules(index) {
+        let node = self.net.node(name)?;
+        if !node.desired().has_old_rules {
             return Err(Refusal::about("refusal.new-rules", name).into());
         }
-        let client = self.net.client(&node)?;
+        let client = node.client()?;
         let failed = |error: ClientError| Error::node(name, error);
         let is_active = |client: &Client| {
             let known = client.deployments().map(|info| info.deployments).unwrap_or_default();
@@ -362,17 +391,14 @@ impl Controls {
 
     /// Makes all miners work at this share of their hash rates, from 0 to 1. The nodes run on real time, so a lecturer
     /// who wants a slower network slows the miners.
-    fn set_speed(&self, speed: f64) -> Result<(), Error> {
+    fn set_speed(&self, speed: f64) -> Result<Answer, Error> {
         if !(0.0..=1.0).contains(&speed) {
             return Err(Refusal::new("refusal.bad-speed", json!({ "speed": speed })).into());
         }
-        let mut miners = lock(&self.miner_speed);
-        miners.pace.speed = speed;
 
-        self.hub.with(|model, now_ms| model.speed(miners.current(), now_ms));
-        self.tell_phones(*miners);
-        self.net.set_speed(speed, false);
-        Ok(())
+        self.net.set_speed(speed);
+        self.show_events();
+        Ok(Answer::Speed { factor: speed, obstacles: self.net.status().obstacles() })
     }
 
     fn show_attack(&self, state: Option<AttackState>) {
@@ -407,15 +433,13 @@ impl Controls {
     }
 
     fn pay(&self, from: &str, to: &str, amount: &str, options: PayOptions<'_>) -> Result<Answer, Error> {
-        let answer = self.net.pay(from, to, amount, options).map_err(reword_fee_hint)?;
-        if let Answer::Paid(payment) = &answer
-            && let Ok(txid) = payment.txid.parse::<Txid>()
-        {
+        let payment = self.net.person(from)?.send(to, amount, options).map_err(reword_fee_hint)?;
+        if let Ok(txid) = payment.txid.parse::<Txid>() {
             let name = |typed| self.net.person(typed).ok().map(|person| person.name);
             let parties = Parties { from: name(from), to: name(to), more: 0, amount: amount.parse().ok() };
             self.hub.with(|model, _| model.payments.paid(txid, parties));
         }
-        Ok(answer)
+        Ok(Answer::Paid(payment))
     }
 
     /// Has the wallet `by` sign a payment from another wallet, or from the same one.
@@ -423,8 +447,8 @@ impl Controls {
         let payer = self.net.person(from)?;
         let receiver = self.net.person(to)?;
         let signer = self.net.person(by)?;
-        let unsigned = self.net.wallet(&payer.name).prepare(&receiver.address, amount)?;
-        match self.net.wallet(&signer.name).sign(&unsigned) {
+        let unsigned = payer.wallet().prepare(&receiver.address, amount)?;
+        match signer.wallet().sign(&unsigned) {
             Ok(signed) => {
                 let signed = encode::decode_hex(&signed, MAX_ENCODED_SIZE);
                 let signed =
@@ -476,9 +500,6 @@ fn mine_alone(template: &BlockTemplate, coinbase: Transaction) -> Block {
     let nonce = search.finish().unwrap_or_default();
     Block { header: Header { nonce, ..header }, transactions: vec![coinbase] }
 }
-
-/// A node's answers for a valid block that does not become its tip.
-const NOT_FOLLOWED: [&str; 3] = ["inconclusive", "duplicate", "duplicate-inconclusive"];
 
 fn find_block(clients: &[(String, Client)], hash: BlockHash) -> Result<Block, Error> {
     let text = clients.iter().find_map(|(_, client)| raw_block(client, &hash).ok());

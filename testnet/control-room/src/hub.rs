@@ -3,7 +3,6 @@
 //! A network may run for weeks while nobody looks. The room is *in use* while a page is open, and for a while after a
 //! request. At other times it follows the nodes' events, and hardly polls.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock};
 use std::time::{Duration, Instant};
@@ -11,7 +10,7 @@ use std::time::{Duration, Instant};
 use tally_local::testnet::{Chain, LocalTestnet};
 use tally_net::files::Layout;
 use tally_net::network::{Clock, NodeState, Person};
-use tally_net::nodes::{Health, client_with};
+use tally_net::nodes::client_with;
 use tally_present::owners::Owners;
 use tally_primitives::params::ChainId;
 use tally_primitives::sync::lock;
@@ -44,8 +43,6 @@ pub(crate) struct Hub {
     /// Opens the RPC server of a node, by its name.
     pub auth: Box<dyn Fn(&str) -> Auth + Send + Sync>,
     batches: broadcast::Sender<Arc<str>>,
-    /// By node, as of its last report.
-    warnings: Mutex<BTreeMap<usize, Vec<String>>>,
     last_use: Mutex<Option<Instant>>,
     /// Wakes the tasks in [`Hub::pause`].
     use_began: Notify,
@@ -64,7 +61,6 @@ impl Hub {
             layout: OnceLock::new(),
             auth: Box::new(auth),
             batches: broadcast::channel(BATCHES_KEPT).0,
-            warnings: Mutex::default(),
             last_use: Mutex::default(),
             use_began: Notify::new(),
             page_opened: Condvar::new(),
@@ -89,7 +85,6 @@ impl Hub {
             model.set_wallets(wallets);
             *lock(&self.journal) = Journal::default();
         });
-        lock(&self.warnings).clear();
     }
 
     /// What an observer has read before this changed is about another chain.
@@ -149,22 +144,6 @@ impl Hub {
             }
         }
         clients
-    }
-
-    pub fn set_warnings(&self, node: usize, warnings: Vec<String>) {
-        lock(&self.warnings).insert(node, warnings);
-    }
-
-    /// What a node would answer, according to its events. `None` if the room does not know.
-    pub fn health(&self, node: usize) -> Option<Health> {
-        let warnings = lock(&self.warnings).get(&node)?.clone();
-        self.with(|model, _| {
-            let view = model.node(node).filter(|view| view.answers)?;
-            let tip = view.tip?;
-            let work = model.work_at(&tip)?;
-            let height = view.height?;
-            Some(Health { height, headers: height, tip, work, peers: view.peers, waiting: view.mempool, warnings })
-        })
     }
 
     /// Ends the threads that feed the room, soon.

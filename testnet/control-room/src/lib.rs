@@ -24,7 +24,6 @@
 //! | [`server`] | the HTTP routes |
 //! | [`room`] | [`ControlRoom`], which `testnet up` opens |
 //! | [`listen`] | the room's address and certificate, if the user names none |
-//! | [`monitor`] | what the room does in each round of the testnet's loop |
 //! | [`remote`] | `testnet watch`: the page for nodes that run elsewhere |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
@@ -39,7 +38,6 @@ mod hub;
 mod journal;
 mod listen;
 mod money;
-mod monitor;
 mod observe;
 mod queue;
 pub mod remote;

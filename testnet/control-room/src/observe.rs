@@ -1,5 +1,5 @@
-//! Feeds the room. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
-//! the node ends, the thread waits until the supervisor has started it again.
+//! Feeds the page. A thread for each node listens to the node's events, and asks by RPC for what they leave out. When
+//! the node ends, the thread waits until it runs again. The network's owner decides nothing by what these threads read.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::ErrorKind;
@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tally_net::files;
 use tally_net::network::Addresses;
 use tally_net::nodes::client_with;
+use tally_net::owner::SURVEY_SOON;
 use tally_present::miner_name::MinerName;
 use tally_present::owners::Owners;
 use tally_primitives::encode;
@@ -81,6 +82,7 @@ struct Observer {
     hub: Arc<Hub>,
     index: usize,
     identities: Arc<Identities>,
+    on_news: Box<dyn Fn() + Send>,
 }
 
 /// The address at which we reach each node, by the node id that it proves to its peers: those may reach it at another
@@ -93,11 +95,12 @@ struct KnownNode {
     listen: SocketAddr,
 }
 
-/// Observes all nodes until the room closes.
-pub fn observe(hub: &Arc<Hub>, nodes: usize) {
+/// Observes all nodes until the room closes. Calls `on_news` when a node has events, or stops to answer.
+pub fn observe(hub: &Arc<Hub>, nodes: usize, on_news: impl Fn() + Clone + Send + 'static) {
     let identities = Arc::default();
     for index in 0..nodes {
-        let observer = Observer { hub: Arc::clone(hub), index, identities: Arc::clone(&identities) };
+        let on_news = Box::new(on_news.clone());
+        let observer = Observer { hub: Arc::clone(hub), index, identities: Arc::clone(&identities), on_news };
         // We do not wait for the thread: it ends soon after the room closes.
         thread::spawn(move || observer.run());
     }
@@ -121,6 +124,7 @@ impl Observer {
                 let _ = Session::open(&self, addresses, (self.hub.auth)(&node.name))
                     .and_then(|mut session| session.watch());
                 self.hub.with(|model, now_ms| model.no_answer(self.index, now_ms));
+                (self.on_news)();
             }
             thread::sleep(PAUSE);
         }
@@ -159,6 +163,7 @@ struct Session<'a> {
     /// New blocks and transactions whose senders the node must still be asked for.
     untraced: VecDeque<(PulseKind, String)>,
     traced: Instant,
+    news_told: Instant,
 }
 
 impl<'a> Session<'a> {
@@ -185,6 +190,7 @@ impl<'a> Session<'a> {
             last_read_ahead: now,
             untraced: VecDeque::new(),
             traced: now,
+            news_told: now,
         })
     }
 
@@ -222,6 +228,12 @@ impl<'a> Session<'a> {
     }
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
+        // The survey that follows one call also sees these later events.
+        if self.news_told.elapsed() >= SURVEY_SOON {
+            self.news_told = Instant::now();
+            (self.observer.on_news)();
+        }
+
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
         self.has_dropped_branch |= matches!(event, Event::TipChanged { reorg_depth: 1.., .. });
         match &event {
@@ -371,7 +383,6 @@ impl<'a> Session<'a> {
             guests: guests(&peers),
             deployments: self.client.deployments()?.deployments,
         };
-        self.observer.hub.set_warnings(self.observer.index, chain.warnings);
         self.update(|model, _| model.report(self.observer.index, &report))
     }
 

@@ -77,12 +77,7 @@ impl RemoteNode {
 
 /// Looks for all nodes at once, so that one that does not answer delays no other.
 fn look_at_all(remotes: &[RemoteNode]) -> Vec<NodeState> {
-    thread::scope(|scope| {
-        let looks: Vec<_> =
-            remotes.iter().map(|remote| (remote, threads::beside(scope, move || remote.look()))).collect();
-        let gone = |remote: &RemoteNode| NodeState { name: remote.name.clone(), pid: None, addresses: None };
-        looks.into_iter().map(|(remote, look)| look.join().unwrap_or_else(|_| gone(remote))).collect()
-    })
+    threads::in_parallel(remotes, RemoteNode::look)
 }
 
 /// The nodes choose their peers themselves, so every two may be linked.
@@ -145,7 +140,7 @@ pub fn run(args: &WatchArgs) -> Result<(), Error> {
     let certificate = args.certificate.files().map(ServerCertificate::open).transpose()?;
     let hosts = AllowedHosts::new(&args.allow_host).with_public(args.public_url.clone());
     let server = Server::watching(args.web.or(THIS_MACHINE), &hub, hosts, certificate)?;
-    observe(&hub, nodes.len());
+    observe(&hub, nodes.len(), || {});
     let looking = Arc::clone(&hub);
     // We do not wait for this thread: a name server that does not answer delays it for seconds.
     threads::spawn("find-nodes", move || {

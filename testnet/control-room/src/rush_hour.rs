@@ -18,7 +18,7 @@ use std::time::Duration;
 use serde_json::json;
 use tally_net::files::{Error, Kind, MINER};
 use tally_net::network::rules;
-use tally_net::testnet::{PayOptions, Testnet};
+use tally_net::testnet::{MiningJob, PayOptions, Testnet};
 use tally_primitives::address::Address;
 use tally_primitives::encode;
 use tally_primitives::hash::{BlockHash, Txid};
@@ -151,7 +151,13 @@ impl RushHour {
     fn answer(&self, active: &ActiveCrowd, funding: Option<Txid>) -> Answer {
         let last_height = active.crowd.last_height();
         let reward_blocks = funding.map(|_| active.reward_blocks);
-        Answer::Crowd { block_cap: BLOCK_CAP, last_height, funding, reward_blocks, obstacles: self.net.obstacles() }
+        Answer::Crowd {
+            block_cap: BLOCK_CAP,
+            last_height,
+            funding,
+            reward_blocks,
+            obstacles: self.net.status().obstacles(),
+        }
     }
 
     /// Makes a crowd, which `miner` pays. If that wallet has too little, the node mines until a reward is mature.
@@ -170,7 +176,7 @@ impl RushHour {
 
             let active = new_crowd(node, &params)?;
             let options = PayOptions { node: Some(&node.name), ..PayOptions::default() };
-            match self.net.pay(MINER, &active.address.to_string(), &BUDGET_TALLY.to_string(), options) {
+            match self.net.person(MINER)?.send(&active.address.to_string(), &BUDGET_TALLY.to_string(), options) {
                 Ok(_) => return Ok(ActiveCrowd { reward_blocks: mined, ..active }),
                 Err(error) if error.kind() == Kind::NotEnoughFunds => {}
                 Err(error) => return Err(error),
@@ -181,13 +187,12 @@ impl RushHour {
         Err(refusal.with_hint("hint.pay-miner").with_code(Kind::NotEnoughFunds.exit_code()).into())
     }
 
-    /// Asks again if the node returns with only a part of the blocks.
-    fn mine(&self, node: &Node, mut missing: u32) -> Result<(), Error> {
-        while missing > 0
-            && let Answer::Mined { hash, blocks, .. } = self.net.generate(&node.name, missing, missing)?.answer
+    fn mine(&self, node: &Node, blocks: u32) -> Result<(), Error> {
+        let mut job = MiningJob::new(&self.net, &node.name, blocks)?;
+        while !job.is_done()
+            && let Answer::Mined { hash, blocks, .. } = job.run(&self.net, blocks)?.answer
         {
             self.hub.with(|model, _| model.ordered(hash, blocks));
-            missing -= blocks;
         }
         Ok(())
     }

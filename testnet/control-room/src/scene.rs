@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use tally_net::files::Error;
 use tally_net::network::saved::restore::{Reply, Request};
+use tally_net::owner::{Desired, DesiredLink};
 use tally_net::testnet::Outcome;
 use tally_primitives::sync::lock;
 use tally_testnet_core::answer::Answer;
@@ -94,9 +95,9 @@ impl Scene {
         }
 
         let mut changes = lock(&self.changes);
-        let before = Settings::of(controls);
+        let before = controls.net.status().desired;
         let outcome = controls.run(action);
-        let after = Settings::of(controls);
+        let after = controls.net.status().desired;
 
         if is_of_scene {
             changes.record(&before, &after);
@@ -114,7 +115,7 @@ impl Scene {
         }
 
         for action in std::mem::take(&mut *changes).undo() {
-            // The attack may be over already, and the room mends a link whose node does not answer.
+            // The attack may be over already.
             let _ = run_for_scene(controls, &action);
         }
     }
@@ -162,41 +163,16 @@ impl Pages {
     }
 }
 
-#[derive(Clone, Copy, Default, PartialEq)]
-struct LinkSetting {
-    is_cut: bool,
-    delay: Option<Duration>,
-}
-
-/// The settings that a scene can change.
-struct Settings {
-    speed: f64,
-    links: BTreeMap<Link, LinkSetting>,
-}
-
-impl Settings {
-    fn of(controls: &Controls) -> Settings {
-        let speed = controls.speed();
-
-        let supervisor = controls.net.supervisor();
-        let wiring = supervisor.wiring();
-        let slow = wiring.slow();
-        let setting = |link| LinkSetting { is_cut: wiring.cut.contains(&link), delay: slow.get(&link).copied() };
-
-        Settings { speed, links: supervisor.links().into_iter().map(|link| (link, setting(link))).collect() }
-    }
-}
-
 /// The earlier value of each setting that the scene has changed.
 #[derive(Default)]
 struct Changes {
     speed: Option<f64>,
-    links: BTreeMap<Link, LinkSetting>,
+    links: BTreeMap<Link, DesiredLink>,
     has_attacked: bool,
 }
 
 impl Changes {
-    fn record(&mut self, before: &Settings, after: &Settings) {
+    fn record(&mut self, before: &Desired, after: &Desired) {
         if before.speed.total_cmp(&after.speed).is_ne() {
             self.speed.get_or_insert(before.speed);
         }
@@ -210,7 +186,7 @@ impl Changes {
     }
 
     /// A setting that the user has chosen is not the scene's any more.
-    fn overrule(&mut self, action: &Action, before: &Settings, after: &Settings) {
+    fn overrule(&mut self, action: &Action, before: &Desired, after: &Desired) {
         match action {
             Action::Speed { .. } => self.speed = None,
             Action::Attack { .. } => self.has_attacked = false,
@@ -222,7 +198,7 @@ impl Changes {
     fn undo(self) -> Vec<Action> {
         let mut actions = Vec::from_iter(self.has_attacked.then_some(Action::StopAttack {}));
 
-        for (link, LinkSetting { is_cut, delay }) in self.links {
+        for (link, DesiredLink { is_cut, delay, .. }) in self.links {
             let a = || node_name(link.to);
             let b = || node_name(link.from);
             actions.push(if is_cut {
@@ -230,7 +206,7 @@ impl Changes {
             } else {
                 Action::Heal { a: Some(a()), b: Some(b()) }
             });
-            actions.extend(delay.map(|delay| Action::Slow { a: a(), b: b(), seconds: delay.as_secs_f64() }));
+            actions.extend((!delay.is_zero()).then(|| Action::Slow { a: a(), b: b(), seconds: delay.as_secs_f64() }));
         }
 
         actions.extend(self.speed.map(|factor| Action::Speed { factor }));

@@ -551,7 +551,7 @@ async fn carry_out(
             StatusCode::TOO_MANY_REQUESTS,
             "too many controls wait for their turn",
             Some(hint),
-            Kind::Other,
+            Kind::InUse,
         );
     };
     let done = tokio::task::spawn_blocking(move || {

@@ -6,6 +6,8 @@ use serde_json::{Map, Value};
 use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::units::{Amount, Height};
 
+use crate::state::Mining;
+
 /// A reader takes the first variant whose fields are all there, so a variant stands before those that have a part of
 /// its fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -123,6 +125,13 @@ pub struct Obstacles {
     pub nobody_mines: bool,
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub attack_waits: bool,
+}
+
+impl From<Mining> for Obstacles {
+    fn from(mining: Mining) -> Obstacles {
+        let attack_waits = mining == Mining::HeldByAttack;
+        Obstacles { nobody_mines: attack_waits || matches!(mining, Mining::Paused | Mining::NoHashRate), attack_waits }
+    }
 }
 
 /// The names of a link's ends.

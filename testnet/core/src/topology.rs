@@ -37,15 +37,6 @@ pub fn node_name(index: usize) -> String {
     format!("node-{}", index + 1)
 }
 
-pub fn degrees(count: usize) -> Vec<usize> {
-    let mut degrees = vec![0; count];
-    for link in links(count) {
-        degrees[link.from] += 1;
-        degrees[link.to] += 1;
-    }
-    degrees
-}
-
 /// The node that a person's wallet asks first. People alternate between the two halves of the network, so that a split
 /// separates Alice from Bob.
 pub fn home(person: usize, nodes: usize) -> usize {

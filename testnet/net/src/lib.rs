@@ -13,9 +13,10 @@
 //! | [`web`] | addresses, certificates and tokens of servers |
 //! | [`routers`] | a small internet in network namespaces, with hosts behind NAT |
 //! | [`network`] | what a network consists of: its rules, people, wallets and settings |
-//! | [`nodes`] | starts nodes, supervises them, and links them |
+//! | [`nodes`] | a node as a process: how it is started, called, asked and ended |
 //! | [`cleanup`] | stops and deletes a network |
-//! | [`testnet`] | a running network as one value, which starts, supervises, controls and stops it |
+//! | [`owner`] | the thread that keeps a running network as it is desired |
+//! | [`testnet`] | a running network as one value: its start, its controls and its jobs |
 //! | [`attack`] | the 51 % attack on real processes |
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "use tally_process::lines")]
@@ -25,6 +26,7 @@ pub mod cleanup;
 pub mod files;
 pub mod network;
 pub mod nodes;
+pub mod owner;
 pub mod routers;
 pub mod terminal;
 pub mod testnet;

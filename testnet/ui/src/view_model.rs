@@ -604,9 +604,6 @@ impl NodeView {
     }
 }
 
-/// A link that is wrong for this long is repaired.
-const BROKEN_MS: u64 = 3_000;
-
 /// The state of a link. It follows from the nodes' peers, and from the cuts that the user made.
 #[derive(Clone, Debug)]
 struct Connection {
@@ -615,13 +612,11 @@ struct Connection {
     delay_ms: Option<u64>,
     /// Whether the node that dials this link reports the connection.
     connected: bool,
-    /// Since when it has been wrong, with both nodes running.
-    wrong_since_ms: Option<u64>,
 }
 
 impl Connection {
     fn new(link: &Link) -> Connection {
-        Connection { link: *link, cut: false, delay_ms: None, connected: false, wrong_since_ms: None }
+        Connection { link: *link, cut: false, delay_ms: None, connected: false }
     }
 
     fn is_open(&self) -> bool {
@@ -687,7 +682,7 @@ impl ViewModel {
         };
         let connection = &mut self.connections.all[index];
         if connection.cut != cut {
-            (connection.cut, connection.wrong_since_ms) = (cut, None);
+            connection.cut = cut;
             self.changes.links.insert(index);
         }
     }
@@ -720,26 +715,6 @@ impl ViewModel {
 
     pub fn links(&self) -> Vec<LinkView> {
         self.connections.all.iter().map(|connection| self.link_view(connection)).collect()
-    }
-
-    /// Links that have been wrong for [`BROKEN_MS`]: cut but connected, or neither cut nor connected. A link that stays
-    /// wrong is returned again after the same time.
-    pub fn wrong_links(&mut self, now_ms: u64) -> Vec<Link> {
-        let running = |nodes: &[NodeView], link: Link| [link.from, link.to].iter().all(|node| nodes[*node].running);
-        let mut wrong = Vec::new();
-        for connection in &mut self.connections.all[..self.connections.own] {
-            let is_right = connection.connected != connection.cut;
-            if is_right || !running(&self.nodes, connection.link) {
-                connection.wrong_since_ms = None;
-                continue;
-            }
-            let since = *connection.wrong_since_ms.get_or_insert(now_ms);
-            if now_ms.saturating_sub(since) >= BROKEN_MS {
-                connection.wrong_since_ms = None;
-                wrong.push(connection.link);
-            }
-        }
-        wrong
     }
 
     fn connect(&mut self, index: usize, connected: bool) {

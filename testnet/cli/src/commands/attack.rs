@@ -191,7 +191,7 @@ fn on_own_network(
         programs,
         interrupts,
         screen,
-        look_after: &mut || net.supervisor().check(None),
+        look_after: &mut || net.status().require_no_failure(),
         room: &|_| Ok(Pace::default()),
         terms,
         steps: false,

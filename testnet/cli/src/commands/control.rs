@@ -28,7 +28,7 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     layout.require_running()?;
     let answer = requests::ask(&layout, action);
     if let Action::Pay { from, .. } = action
-        && answer.as_ref().map_or_else(Error::exit_code, |_| 0) != BAD_REQUEST
+        && answer.as_ref().err().is_none_or(|error| error.exit_code() != BAD_REQUEST && error.kind() != Kind::InUse)
     {
         let nodes = State::load(&layout).ok().flatten().unwrap_or_default().nodes;
 

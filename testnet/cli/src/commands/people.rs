@@ -57,8 +57,7 @@ pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     };
     person.save(&layout, &args.name)?;
     // `up` will do this too, but only in its next round, and the next command may need the name and the nodes.
-    publish_everybody(&layout)?;
-    configure_wallet(&layout, &state, &args.name)?;
+    publish_everybody(&layout, &state)?;
     if is_new && wallets::has_own_settings(&layout, &args.name) {
         let settings = layout.wallet_config(&args.name);
         say(&format!(
@@ -97,7 +96,7 @@ fn introduce(programs: &Programs, layout: &Layout, state: &State, name: &str) ->
 
 /// Tells the wallets everybody's name. If another command adds a person in the meantime, this one may overwrite the
 /// longer list, so it writes again until its list is complete.
-fn publish_everybody(layout: &Layout) -> Result<(), Error> {
+fn publish_everybody(layout: &Layout, state: &State) -> Result<(), Error> {
     let settings = Settings::of_existing(layout)?;
     let mut published = Vec::new();
     loop {
@@ -105,17 +104,9 @@ fn publish_everybody(layout: &Layout) -> Result<(), Error> {
         if everybody == published {
             return Ok(());
         }
-        people::publish_names(layout, &everybody)?;
+        wallets::publish(layout, state, &everybody)?;
         published = everybody;
     }
-}
-
-/// Points a person's wallet to the nodes, with the home node first that the control room shows.
-fn configure_wallet(layout: &Layout, state: &State, name: &str) -> Result<(), Error> {
-    let mut endpoints = wallets::endpoints(layout, state);
-    let home = people::home_node(layout, name, endpoints.len());
-    endpoints.rotate_left(home);
-    wallets::configure(layout, &[name], &endpoints)
 }
 
 /// Pays from the first wallet that has enough. Returns its owner and the payment's id.

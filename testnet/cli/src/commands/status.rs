@@ -12,9 +12,8 @@ use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Kind, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
 use tally_net::nodes::homes::{Traversal, calls};
-use tally_net::nodes::{Health, Watch, our_processes};
+use tally_net::nodes::{Health, Observer, Survey, our_processes};
 use tally_net::terminal::{Colours, Size, print_json, print_line};
-use tally_net::testnet::Survey;
 use tally_present::human::ShortId;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
@@ -58,7 +57,7 @@ pub fn describe_network(dir: &Path) -> Vec<String> {
 /// Asks the nodes that the running `up` has listed.
 pub fn current_state(layout: &Layout) -> NetworkState {
     let processes = State::load(layout).ok().flatten().unwrap_or_default();
-    Survey::take(layout, processes, &mut Watch::default()).state
+    Survey::take(&mut Observer::new(layout), processes).state
 }
 
 /// What runs. `state.json` may be missing, or older than the latest crash, so processes and their own files come first.
@@ -150,7 +149,7 @@ impl Report {
     pub fn of_running(layout: &Layout) -> Result<Report, Error> {
         let state = find_processes(layout)?;
         let calls = calls(layout, &state);
-        let survey = Survey { calls, ..Survey::take(layout, state, &mut Watch::default()) };
+        let survey = Survey { calls, ..Survey::take(&mut Observer::new(layout), state) };
         Ok(Report::new(layout, &survey))
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use tally_class_core::{Command, End};
 use tally_net::files::{Error, PEOPLE};
-use tally_net::network::{Wallet, rules};
-use tally_net::nodes::{delay, save_date, set_date_of_all};
+use tally_net::network::rules;
+use tally_net::nodes::delay;
 use tally_net::testnet::MINE_LIMIT;
 use tally_primitives::address::Address;
 use tally_primitives::encode;
@@ -70,17 +70,14 @@ impl Class {
     fn end(&self, name: &str) -> Result<End, Error> {
         match self.seat(name) {
             Some(seat) => Ok(End::Seat(seat)),
-            None => Ok(End::Node(self.net.node(name)?.0)),
+            None => Ok(End::Node(self.net.node(name)?.index)),
         }
     }
 
     /// Has a phone find a block now. The date moves on by the spacing, as for other blocks on demand.
     fn mine_on_phone(&self, name: &str, seat: usize) -> Result<Answer, Error> {
-        let layout = &self.net.layout;
-        let (ahead, nodes) = self.net.advance_clock(rules::load(layout)?.spacing_seconds);
-        set_date_of_all(layout, &nodes, ahead);
-        save_date(layout, ahead)?;
-        self.send_date();
+        self.net.advance_date()?;
+        self.follow(&self.net.status());
 
         let last_found = || self.bridge.with(|class, _| class.seats().all[seat].found);
         let before = last_found();
@@ -109,25 +106,25 @@ impl Class {
 
     /// One link between two nodes also ends a split of the class.
     fn heal_between_nodes(&self, a: &str, b: &str) -> Result<Answer, Error> {
-        let link = self.net.link(a, b)?;
+        let link = self.net.links().between(a, b)?;
         let phone_links = self.change_links(Command::Heal(End::Node(link.to), End::Node(link.from)));
-        Ok(with_links(self.net.set_cut(&[link], false), phone_links))
+        Ok(with_links(self.net.links().heal(&[link]), phone_links))
     }
 
     fn heal_all(&self) -> Answer {
         let phone_links = self.change_links(Command::HealAll);
-        with_links(self.net.heal_links(), phone_links)
+        with_links(self.net.links().heal_all(), phone_links)
     }
 
     /// Splits the class too, even if `side` names no phone: phones would carry blocks from one side to the other.
     fn partition(&self, side: &[String]) -> Result<Answer, Error> {
         let side = side.iter().map(|name| self.end(name)).collect::<Result<BTreeSet<End>, Error>>()?;
-        let between = self.net.links_across(|node| side.contains(&End::Node(node)));
+        let between = self.net.links().across(|node| side.contains(&End::Node(node)));
         if between.is_empty() && side.iter().all(|end| matches!(end, End::Node(_))) {
             return Err(Refusal::plain("refusal.one-side").into());
         }
 
-        let answer = self.net.set_cut(&between, true);
+        let answer = self.net.links().cut(&between);
         Ok(with_links(answer, self.change_links(Command::Partition(side))))
     }
 
@@ -165,10 +162,6 @@ impl Class {
     }
 
     /// Alice pays what the class gets.
-    fn alice(&self) -> Wallet<'_> {
-        self.net.wallet(PEOPLE[0])
-    }
-
     fn give_coins(&self, amount: &str) -> Result<Answer, Error> {
         let addresses: Vec<String> = self.addresses()?.iter().map(Address::to_string).collect();
         let mut arguments = vec!["send", "--new-order", "--yes", "--json", "--"];
@@ -176,7 +169,9 @@ impl Class {
             arguments.extend([address.as_str(), amount]);
         }
 
-        Ok(Answer::Paid(Payment { people: Some(addresses.len()), ..self.alice().ask(&arguments)? }))
+        let alice = self.net.person(PEOPLE[0])?;
+        let _turn = alice.wait_for_turn();
+        Ok(Answer::Paid(Payment { people: Some(addresses.len()), ..alice.wallet().ask(&arguments)? }))
     }
 
     /// Alice pays two people with the same coin: the network hears of one payment, and the phones of the other. Each
@@ -209,7 +204,8 @@ impl Class {
 
     /// Returns a payment of [`PRICE`] from Alice, in hex. It is not sent.
     fn sign_payment(&self, to: &Address) -> Result<String, Error> {
-        let wallet = self.alice();
+        let alice = self.net.person(PEOPLE[0])?;
+        let wallet = alice.wallet();
         wallet.sign(&wallet.prepare(to, PRICE)?)
     }
 }

@@ -11,7 +11,7 @@ pub(crate) use tally_class::ClassPlan;
 use tally_class::bridge::MAX_PHONES;
 use tally_class_core::Command;
 use tally_net::files::Error;
-use tally_net::network::{NodeState, Person};
+use tally_net::owner::Status;
 use tally_net::testnet::Testnet;
 
 use crate::hub::Hub;
@@ -28,10 +28,8 @@ pub(crate) struct Class {
 }
 
 impl Class {
-    pub fn open(plan: ClassPlan, net: &Arc<Testnet>, hub: &Arc<Hub>, nodes: &[NodeState]) -> Result<Class, Error> {
+    pub fn open(plan: ClassPlan, net: &Arc<Testnet>, hub: &Arc<Hub>) -> Result<Class, Error> {
         let bridge = ClassBridge::open(plan, hub.clock, &net.layout)?;
-        bridge.set_network(nodes, &bridge.plan.people);
-
         Ok(Class { bridge, net: Arc::clone(net), hub: Arc::clone(hub) })
     }
 
@@ -64,18 +62,14 @@ impl Class {
         self.bridge.set_address(address);
     }
 
-    pub fn set_network(&self, nodes: &[NodeState], people: &[Person]) {
-        self.bridge.set_network(nodes, people);
+    /// Tells the phones the nodes, the people, and the date, which blocks on demand move forward.
+    pub fn follow(&self, status: &Status) {
+        self.bridge.set_network(&status.processes.nodes, &status.people);
+        self.bridge.command(Command::DateAhead(u64::from(status.desired.ahead_seconds) * 1_000));
     }
 
     /// Makes the phones mine at this share of their hash rates.
     pub fn set_speed(&self, speed: f64) {
         self.bridge.set_speed(speed);
-    }
-
-    /// Sends the network's date to the phones, because blocks on demand move it forward.
-    pub fn send_date(&self) {
-        let ahead_seconds = self.net.supervisor().clock_ahead_seconds();
-        self.bridge.command(Command::DateAhead(u64::from(ahead_seconds) * 1_000));
     }
 }

@@ -1,7 +1,8 @@
 use super::*;
 
-fn settings(speed: f64, is_cut: bool) -> Settings {
-    Settings { speed, links: [(Link { from: 1, to: 0 }, LinkSetting { is_cut, delay: None })].into() }
+fn settings(speed: f64, is_cut: bool) -> Desired {
+    let links = [(Link { from: 1, to: 0 }, DesiredLink { is_cut, ..DesiredLink::default() })].into();
+    Desired { speed, links, ..Desired::default() }
 }
 
 #[test]

@@ -3,6 +3,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -11,8 +12,8 @@ use serde_json::{Value, json};
 use tally_net::attack::Pace;
 use tally_net::files::Layout;
 use tally_net::network::{Program, Programs, Settings};
-use tally_net::nodes::Supervisor;
-use tally_net::testnet::Testnet;
+use tally_net::terminal::Interrupts;
+use tally_net::testnet::{Options, Testnet};
 use tally_net::web::new_token;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
@@ -28,11 +29,8 @@ use tungstenite::client::IntoClientRequest;
 
 use super::{CONNECTIONS, Server, embedded, frame, router_assets, scripts};
 use crate::access::{ControlFile, same_token};
-use crate::attack::AttackProcess;
-use crate::bump::Bumper;
 use crate::controls::Controls;
 use crate::hub::Hub;
-use crate::rush_hour::RushHour;
 use crate::visitors;
 
 mod explorers;
@@ -112,12 +110,20 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         can_upgrade: false,
     };
     let setup = Setup { network, names: vec![], links: vec![], wallets: vec![] };
-    let prefix = tally_net::network::rules::fresh(1, 1).expect("a network").address_prefix;
-    let address = |byte: u8| Address::new(prefix.clone(), LockHash::from_bytes([byte; 32]));
-    let programs =
-        Programs { node: program.clone(), wallet: program.clone(), miner: program.clone(), testnet: program };
+    let controls = Controls::new(&network_without_nodes(&layout, program), &Hub::new(setup, |_| Auth::None), None);
+    let address = "127.0.0.1:0".parse().expect("an address");
+    let server =
+        Server::start(address, &controls, TOKEN, is_closed, None, public.map(|url| url.parse().expect("an address")))
+            .expect("it starts");
+    Fixture { _dir: dir, layout, server, controls }
+}
+
+/// Its only node is down. The wallets and the attack are this `program`.
+fn network_without_nodes(layout: &Layout, program: Program) -> Arc<Testnet> {
+    let params = tally_net::network::rules::fresh(1, 1).expect("a network");
+    let address = |byte: u8| Address::new(params.address_prefix.clone(), LockHash::from_bytes([byte; 32]));
     let settings = Settings {
-        nodes: 0,
+        nodes: 1,
         hashrate: 0,
         made_for_hashrate: 1,
         clock_ahead_seconds: 0,
@@ -127,23 +133,16 @@ fn fixture_at(script: &str, is_closed: bool, public: Option<&str>) -> Fixture {
         bob: address(2),
         miner: address(3),
     };
-    let supervisor = Supervisor::start(&layout, vec![], None).expect("nothing to start");
-    let net = Arc::new(Testnet::around(supervisor, programs, settings, 1));
-    let hub = Hub::new(setup, |_| Auth::None);
-    let controls = Arc::new(Controls {
-        rush_hour: RushHour::new(&net, &hub),
-        net,
-        hub,
-        class: None,
-        attack: AttackProcess::default(),
-        bumper: Bumper::default(),
-        miner_speed: Mutex::default(),
-    });
-    let address = "127.0.0.1:0".parse().expect("an address");
-    let server =
-        Server::start(address, &controls, TOKEN, is_closed, None, public.map(|url| url.parse().expect("an address")))
-            .expect("it starts");
-    Fixture { _dir: dir, layout, server, controls }
+    fs::write(layout.network_file(), params.to_toml()).expect("written");
+    settings.save(layout).expect("written");
+
+    let node = Program::from(PathBuf::from("/bin/sh"));
+    let programs = Some(Programs { node, wallet: program.clone(), miner: program.clone(), testnet: program });
+    let options = Options { dir: Some(layout.dir().to_owned()), programs, is_trusted: true, ..Options::default() };
+    let net = Testnet::launch(options, &Interrupts::channel().1, &mut |_| {}).expect("it starts");
+
+    net.node("node-1").and_then(|node| node.kill()).expect("killed");
+    Arc::new(net)
 }
 
 impl Fixture {
@@ -195,8 +194,6 @@ fn a_closed_room_needs_a_token() {
     ControlFile { web: format!("http://{host}"), token: TOKEN.to_owned(), certificate: None, public: None }
         .save(&fixture.layout)
         .expect("saved");
-    // As while `testnet up` runs.
-    let _lock = fixture.layout.lock(Duration::ZERO).expect("nobody else has it");
     let (address, _) = visitors::invite(&fixture.layout, "class", 100).expect("an address");
     let token = address.strip_prefix(&format!("http://{host}/#token=")).expect("a fragment");
     let visitor = format!("authorization: Bearer {token}\r\n");
@@ -311,8 +308,8 @@ fn a_refusal_names_what_is_wrong() {
     for (action, part) in [
         (json!({ "action": "fly" }), "fly"),
         (json!({ "action": "mine" }), "node"),
-        (json!({ "action": "mine", "node": "node-1", "now": true }), "now"),
-        (json!({ "action": "mine", "node": "node-1" }), "there is no node \"node-1\""),
+        (json!({ "action": "mine", "node": "node-9", "now": true }), "now"),
+        (json!({ "action": "mine", "node": "node-9" }), "there is no node \"node-9\""),
         (json!({ "action": "pay", "from": "eve", "to": "bob", "amount": "1" }), "there is no wallet \"eve\""),
         (json!({ "action": "pay", "from": "alice", "to": "eve", "amount": "1" }), "there is no wallet \"eve\""),
         (json!({ "action": "limit", "node": "node-1", "rate": -1 }), "a hash rate is"),

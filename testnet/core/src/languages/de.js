@@ -1187,7 +1187,6 @@ export const de = {
     "refusal.rules-wait": "Die neuen Regeln gelten noch nicht, also kann kein Block sie brechen",
     "refusal.new-rules": "{name} hat die neuesten Regeln",
     "refusal.not-back": "{name} antwortet {seconds} s nach dem Neustart noch nicht",
-    "refusal.no-miner": "{name} hat keinen eigenen Miner",
     "refusal.link": "{a} und {b} sind nicht verbunden",
     "refusal.link-list": "{a} und {b} sind nicht verbunden; {a} hat Verbindungen zu {neighbours}",
     "refusal.one-end": "eine Verbindung hat zwei Enden: entweder beide Knoten nennen oder keinen",
@@ -1286,7 +1285,6 @@ export const de = {
     "notice.killed": "{name} wurde abgeschossen und bleibt aus; {command} startet ihn wieder",
     "notice.stopped": "{name} wurde angehalten; {command} startet ihn wieder",
     "notice.adopted": "{name} wurde von einem anderen Programm gestartet (Prozess {pid}); `up` kümmert sich jetzt darum",
-    "notice.not-started": "{name} ist nicht gestartet: {reason}; nächster Versuch in {pause}",
     "notice.attack-failed": "Der Angriff ist gescheitert: {log}",
 
     "item.payment": "Zahlung {id}",

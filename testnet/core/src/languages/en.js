@@ -1187,7 +1187,6 @@ export const en = {
     "refusal.rules-wait": "The new rules do not apply yet, so no block can break them",
     "refusal.new-rules": "{name} has the newest rules",
     "refusal.not-back": "{name} does not answer {seconds} s after its restart",
-    "refusal.no-miner": "{name} has no miner of its own",
     "refusal.link": "there is no link between {a} and {b}",
     "refusal.link-list": "there is no link between {a} and {b}; {a} is linked to {neighbours}",
     "refusal.one-end": "a link has two ends: name both nodes, or none",
@@ -1286,7 +1285,6 @@ export const en = {
     "notice.killed": "{name} was killed and stays down; {command} starts it again",
     "notice.stopped": "{name} was stopped; {command} starts it again",
     "notice.adopted": "{name} was started by another program (pid {pid}); `up` looks after it now",
-    "notice.not-started": "{name} did not start: {reason}; the next attempt is in {pause}",
     "notice.attack-failed": "the attack failed: {log}",
 
     "item.payment": "payment {id}",

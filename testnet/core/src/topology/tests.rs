@@ -1,4 +1,4 @@
-use super::{Link, degrees, home, links};
+use super::{Link, home, links};
 
 /// Links from a node to the farthest one. `None` if a node cannot be reached.
 fn eccentricity(count: usize, start: usize, links: &[Link]) -> Option<usize> {
@@ -14,6 +14,10 @@ fn eccentricity(count: usize, start: usize, links: &[Link]) -> Option<usize> {
         }
     }
     distance.into_iter().collect::<Option<Vec<_>>>()?.into_iter().max()
+}
+
+fn degrees(count: usize) -> Vec<usize> {
+    (0..count).map(|node| links(count).iter().filter(|link| link.from == node || link.to == node).count()).collect()
 }
 
 #[test]

@@ -17,7 +17,7 @@ impl ClassPlan {
         Ok(ClassPlan {
             name,
             params: rules::load(&net.layout)?,
-            people: net.people(),
+            people: net.status().people,
             nodes: net.settings.nodes.into(),
             hashes_per_second: net.settings.made_for_hashrate,
             relay,

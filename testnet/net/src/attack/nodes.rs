@@ -4,7 +4,6 @@
 use std::cmp::Reverse;
 use std::fs;
 use std::net::SocketAddr;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -12,6 +11,7 @@ use tally_primitives::hash::{BlockHash, Txid};
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_process::files::FileLock;
+use tally_process::system::processor_seconds;
 use tally_process::threads;
 use tally_rpc::chain::{BlockInfo, ChainTip, HeaderInfo};
 use tally_rpc::client::{Client, ClientError};
@@ -23,9 +23,9 @@ use tally_testnet_core::topology;
 use crate::files::copy::copy_chain;
 use crate::files::{ATTACKER, Error, Layout, PEOPLE};
 use crate::network::{self, NodeState, Programs, Settings, State};
-use crate::nodes::{Mining, Plan, Supervisor, end_ours, links, patient_client, raw_block, require_ended};
+use crate::nodes::{Node, Plan, Start, end_ours, links, patient_client, raw_block, require_ended};
 use crate::terminal::Interrupts;
-use crate::testnet::progress::{Starting, Wait};
+use crate::testnet::progress::Wait;
 
 /// A node with the name that errors give it.
 #[derive(Debug)]
@@ -206,12 +206,9 @@ impl Honest {
             Err(ClientError::Rpc(error)) if error.code == VERIFY_ALREADY_IN_CHAIN => Ok(()),
             answer => node.ask(|_| answer.map(drop)),
         };
-        thread::scope(|scope| {
-            let sending: Vec<_> =
-                self.others().map(|node| threads::beside(scope, move || unless_gone(send(node)))).collect();
-            send(self.merchants())?;
-            sending.into_iter().try_for_each(|thread| thread.join().unwrap_or(Ok(None)).map(drop))
-        })
+        let mut answers = threads::in_parallel(&self.nodes, |(node, _)| send(node)).into_iter();
+        answers.next().transpose()?;
+        answers.try_for_each(|answer| unless_gone(answer).map(drop))
     }
 
     /// Whether the chains of all nodes contain a block; `None` if only some do.
@@ -309,7 +306,7 @@ const MINER_NAME: &str = PEOPLE[0];
 /// The attacker's node. Dropping it stops the node, and then removes its directory.
 #[derive(Debug)]
 pub(super) struct Attacker {
-    supervisor: Supervisor,
+    process: Node,
     pub(super) node: NamedNode,
     hash_rate: f64,
     dir: AttackersDir,
@@ -345,26 +342,26 @@ impl Attacker {
 
         fs::copy(net.network_file(), layout.network_file()).map_err(Error::file("copy", net.network_file()))?;
         let settings = Settings::of_existing(net)?;
-        let mining = Some(Mining { address: settings.alice, limit: 0.0 });
-        let plan = Plan { index_engine: settings.index_engine, mining, ..Plan::new(name, &programs.node) };
-        let mut supervisor = Supervisor::start(layout, vec![plan], Some(MINER_NAME))?;
+        let plan = Plan::new(name, &programs.node, settings.alice);
+        let plan = Plan { index_engine: settings.index_engine, miner_name: MINER_NAME.to_owned(), ..plan };
+        let mut process = Node::new(layout, plan);
 
-        let node = wait_until_ready(&mut supervisor, interrupts)?;
-        let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;
-        let node = NamedNode::new(ATTACKER, client);
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
-        let ahead = Settings::load(net)?.map_or(0, |settings| settings.clock_ahead_seconds);
-        node.ask(|client| client.set_clock_ahead(ahead))?;
-        Ok(Attacker { supervisor, node, hash_rate: 0.0, dir })
+        let pid = process.start(&Start { ahead_seconds: settings.clock_ahead_seconds, ..Start::default() })?;
+        let node = wait_until_ready(&mut process, pid, interrupts)?;
+
+        let client = patient_client(layout, &node).ok_or_else(|| layout.not_running())?;
+        Ok(Attacker { process, node: NamedNode::new(ATTACKER, client), hash_rate: 0.0, dir })
     }
 
     /// Fails if the node has ended: there is no race without it.
     pub(super) fn check(&mut self) -> Result<(), Error> {
-        self.supervisor.check(Some(ATTACKER))
+        require_running(&mut self.process)
     }
 
+    /// Her node has nothing to save.
     pub(super) fn stop(&mut self) {
-        self.supervisor.stop(|| false);
+        self.process.kill();
     }
 
     pub(super) fn link(&self, honest: &Honest) -> Result<(), Error> {
@@ -487,14 +484,22 @@ impl Attacker {
     }
 }
 
-fn wait_until_ready(supervisor: &mut Supervisor, interrupts: &Interrupts) -> Result<NodeState, Error> {
+fn require_running(process: &mut Node) -> Result<(), Error> {
+    let Some(ending) = process.ending() else {
+        process.rotate_log();
+        return Ok(());
+    };
+    Err(ending.to_error(ATTACKER))
+}
+
+fn wait_until_ready(process: &mut Node, pid: u32, interrupts: &Interrupts) -> Result<NodeState, Error> {
     let mut wait = Wait::start();
     loop {
-        supervisor.check(Some(ATTACKER))?;
-        if supervisor.ready() == 1 {
-            return Ok(supervisor.state().nodes.remove(0));
+        require_running(process)?;
+        if let addresses @ Some(_) = process.addresses() {
+            return Ok(NodeState { name: process.plan.name.clone(), pid: Some(pid), addresses });
         }
-        if wait.has_stalled(Instant::now(), || Starting::of(supervisor)) {
+        if wait.has_stalled(Instant::now(), || processor_seconds(pid)) {
             let how = format!("did not answer within {} s", wait.elapsed().as_secs());
             return Err(Error::NodeFailed { name: ATTACKER.to_owned(), how, log: String::new() });
         }

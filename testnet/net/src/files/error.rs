@@ -53,6 +53,9 @@ pub enum Error {
     Orphans { dir: PathBuf },
     #[error("the program `{name}` is missing: {} does not exist", path.display())]
     MissingProgram { name: &'static str, path: PathBuf },
+    /// The user's own program for the node with this name.
+    #[error("your program does not start: {reason}")]
+    ProgramFails { name: String, reason: String },
     #[error("cannot start {}: {source}", path.display())]
     Start { path: PathBuf, source: io::Error },
     #[error(transparent)]
@@ -76,10 +79,15 @@ pub enum Error {
     /// A node refuses a call, or does not answer.
     #[error("{name}: {source}")]
     Node { name: String, source: ClientError },
+    /// A node has not confirmed a change. It is told again until it does.
+    #[error("{name}: {reason}")]
+    Silent { name: String, reason: String },
     #[error("the control room cannot listen on {address}: {source}")]
     Web { address: SocketAddr, source: io::Error },
     #[error("the network in {} was started without its control room", dir.display())]
     NoControls { dir: PathBuf },
+    #[error("another command is starting, stopping, saving or restoring the network in {}", dir.display())]
+    Busy { dir: PathBuf },
     #[error(transparent)]
     Certificate(#[from] CertificateError),
     /// There are no tokens, because everybody may look.
@@ -195,7 +203,9 @@ impl Error {
         match self {
             Error::Refused(failure) => failure.kind,
             Error::Refusal(refusal) => Kind::named(None, Some(refusal.code.into())),
-            Error::InUse { .. } | Error::PortInUse { .. } | Error::UnderAttack { .. } => Kind::InUse,
+            Error::InUse { .. } | Error::Busy { .. } | Error::PortInUse { .. } | Error::UnderAttack { .. } => {
+                Kind::InUse
+            }
             Error::Damaged { .. } | Error::NotSaved { .. } | Error::OtherFormat { .. } => Kind::FileDamaged,
             Error::File { .. } => Kind::Io,
             Error::System { .. } => Kind::System,
@@ -207,7 +217,7 @@ impl Error {
             }
             Error::Certificate(_) => Kind::Usage,
             Error::Node { source: ClientError::Rpc(_), .. } => Kind::NodeRefused,
-            Error::Node { .. } => Kind::NodeUnreachable,
+            Error::Node { .. } | Error::Silent { .. } => Kind::NodeUnreachable,
             Error::NotRunning { .. } => Kind::NotRunning,
             Error::NotInSync { .. } => Kind::NotInSync,
             _ => Kind::Other,
@@ -241,6 +251,9 @@ impl Error {
                 "install all programs in one directory, or only `tally`, which contains them all: `tally testnet up`"
                     .to_owned()
             }
+            Error::ProgramFails { name, .. } => format!(
+                "{name} runs the usual program again; name a build of tally or node, or a script that ends with `exec` of one"
+            ),
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
             Error::NoRouters { .. } => {
                 "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"
@@ -258,6 +271,7 @@ impl Error {
             Error::NoControls { .. } => {
                 "stop it, and start it without --no-web; `testnet save` needs no running network".to_owned()
             }
+            Error::Busy { .. } => "try again when it has finished".to_owned(),
             Error::NotClosed { .. } => "start it with `testnet up --closed`".to_owned(),
             Error::Refused(failure) => return failure.hint.clone(),
             Error::DoesNotStop { pid, .. } => format!("kill -9 {pid}, then `testnet down` again"),

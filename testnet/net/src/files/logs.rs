@@ -7,12 +7,8 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 const MAX_BYTES: u64 = 8 << 20;
-
-/// How often a running network checks the size of its logs.
-pub(crate) const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// The start of a log identifies it, because the first line has a timestamp.
 const FINGERPRINT_BYTES: u64 = 256;

@@ -423,7 +423,7 @@ impl Layout {
     }
 
     /// An attack holds this lock while it runs.
-    pub(crate) fn attack_lock(&self) -> PathBuf {
+    pub fn attack_lock(&self) -> PathBuf {
         self.attackers_dir().join(testnet::LOCK_FILE)
     }
 
@@ -459,8 +459,12 @@ const TAIL_BYTES: u64 = 16 * 1024;
 /// could fill the memory.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
-/// Replaces a file in one step. `up` and other commands may do that at the same time.
+/// Replaces a file in one step, unless it has this content. `up` and other commands may do that at the same time.
 pub fn replace(path: &Path, content: &str) -> Result<(), Error> {
+    // Reading is much quicker than waiting for the disk. A pipe would block.
+    if path.is_file() && read(path).is_ok_and(|old| old == content.as_bytes()) {
+        return Ok(());
+    }
     files::replace_among_others(path, content.as_bytes(), Readers::Everybody).map_err(Error::file("write", path))
 }
 

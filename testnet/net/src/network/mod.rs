@@ -12,8 +12,6 @@ pub mod wallets;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::panic::resume_unwind;
-use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::ValueEnum;
@@ -81,12 +79,10 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
     // The wallet program reads the address prefix from the network file.
     files::replace(&layout.network_file(), &params.to_toml())?;
     let seed = Seed::of(&params);
-    let [alice, bob, miner] = thread::scope(|scope| {
-        // At the same time, because each waits for the disk.
-        let create = |person| threads::beside(scope, move || Wallet::of(wallet, layout, person).create(seed));
-        FIRST_OWNERS.map(create).map(|created| created.join().unwrap_or_else(|panic| resume_unwind(panic)))
-    });
-    let (alice, bob, miner) = (alice?, bob?, miner?);
+    // At the same time, because each waits for the disk.
+    let created = threads::in_parallel(FIRST_OWNERS, |person| Wallet::of(wallet, layout, person).create(seed));
+    let addresses = created.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let [alice, bob, miner] = std::array::from_fn(|index| addresses[index].clone());
     let params = with_money(params, layout, wallet, [&alice, &bob])?;
 
     let NetworkSize { nodes, hashrate, made_for_hashrate } = size;
@@ -203,8 +199,7 @@ pub struct Settings {
     pub hashrate: u64,
     /// The hash rate for which the network's easiest target was chosen, in H/s.
     pub made_for_hashrate: u64,
-    /// How far the nodes' date is ahead of the machine's clock, see
-    /// [`Supervisor::advance_clock`](crate::nodes::Supervisor::advance_clock).
+    /// How far the nodes' date is ahead of the machine's clock. Blocks on demand move it forward.
     #[serde(default)]
     pub clock_ahead_seconds: u32,
     /// Nodes without the network's newest rules, counted from 0.
@@ -321,12 +316,8 @@ impl State {
         State::load(layout)?.ok_or_else(|| layout.not_running())
     }
 
-    pub fn save(&self, layout: &Layout) -> Result<(), Error> {
-        save_json(&layout.state(), self)
-    }
-
-    pub fn node(&self, name: &str) -> Result<&NodeState, Error> {
-        self.nodes.iter().find(|node| node.name == name).ok_or_else(|| {
+    pub fn index_of(&self, name: &str) -> Result<usize, Error> {
+        self.nodes.iter().position(|node| node.name == name).ok_or_else(|| {
             let known: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
             Refusal::new("refusal.node-list", json!({ "name": format!("{name:?}"), "known": known.join(", ") })).into()
         })

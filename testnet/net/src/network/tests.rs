@@ -39,10 +39,10 @@ fn state_comes_back() {
     let running = NodeState { name: "node-1".to_owned(), pid: Some(7), addresses: Some(addresses) };
     let down = NodeState { name: "node-2".to_owned(), pid: None, addresses: None };
     let state = State { nodes: vec![running, down], ..State::default() };
-    state.save(&layout).expect("written");
+    crate::files::save_json(&layout.state(), &state).expect("written");
     assert_eq!(State::load(&layout).expect("readable"), Some(state.clone()));
-    assert_eq!(state.node("node-2").expect("there").pid, None);
-    let error = state.node("node-3").expect_err("not there");
+    assert_eq!(state.nodes[state.index_of("node-2").expect("there")].pid, None);
+    let error = state.index_of("node-3").expect_err("not there");
     assert_eq!(error.to_string(), "there is no node \"node-3\"; there are node-1, node-2");
     assert_eq!(error.exit_code(), 2);
 }

@@ -4,7 +4,6 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::thread;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -18,7 +17,7 @@ use tally_process::{shell, threads};
 use tally_testnet_core::answer::Payment;
 use tally_testnet_core::topology::{home, node_name};
 
-use super::people::{Added, home_node};
+use super::people::{Added, Person, home_node, publish_names};
 use super::seed::Seed;
 use super::{NodeState, Program, State};
 use crate::files::{self, Error, Kind, Layout, MINER};
@@ -50,12 +49,8 @@ pub struct Balance {
 /// The balances of these people's wallets; `None` for a wallet that does not answer.
 pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Option<Amount>> {
     let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
-    thread::scope(|scope| {
-        let nodes = &nodes;
-        let ask =
-            move |name: &String| Some(Wallet::of(wallet, layout, name).by_way_of_home(nodes).balance().ok()?.confirmed);
-        let asked: Vec<_> = names.iter().map(|name| threads::beside(scope, move || ask(name))).collect();
-        asked.into_iter().map(|thread| thread.join().unwrap_or(None)).collect()
+    threads::in_parallel(names, |name| {
+        Some(Wallet::of(wallet, layout, name).by_way_of_home(&nodes).balance().ok()?.confirmed)
     })
 }
 
@@ -431,13 +426,6 @@ pub struct RpcEndpoint {
     pub cookie: PathBuf,
 }
 
-/// The nodes that wallets may ask.
-pub fn endpoints(layout: &Layout, state: &State) -> Vec<RpcEndpoint> {
-    let endpoint =
-        |node: &NodeState| Some(RpcEndpoint { url: node.addresses?.rpc_url(), cookie: layout.cookie(&node.name) });
-    state.nodes.iter().filter_map(endpoint).collect()
-}
-
 /// The first line of the settings that the network writes beside wallets.
 const NOTE: &str = "# Written by `testnet up` at every start: ports may change.\n";
 
@@ -458,9 +446,19 @@ pub fn owners(layout: &Layout) -> Result<Vec<String>, Error> {
     Ok(layout.names()?.iter().filter_map(|name| name.strip_suffix(".wallet")).map(str::to_owned).collect())
 }
 
-/// The owners of wallets that nobody else has configured. A saved network has none of these settings.
-pub(crate) fn unconfigured(layout: &Layout) -> Result<Vec<String>, Error> {
-    Ok(owners(layout)?.into_iter().filter(|owner| !has_foreign_settings(layout, owner)).collect())
+/// Tells the wallets and the explorers where the nodes are, and who the people are.
+pub fn publish(layout: &Layout, state: &State, people: &[Person]) -> Result<(), Error> {
+    publish_names(layout, people)?;
+
+    // Also other wallets, unless somebody else has configured them. A saved network has none of these settings.
+    let mut names = Vec::from_iter(people.iter().map(|person| person.name.as_str()));
+    let mut others = owners(layout)?;
+    others.retain(|other| !names.contains(&other.as_str()) && !has_foreign_settings(layout, other));
+    names.extend(others.iter().map(String::as_str));
+
+    let endpoint =
+        |node: &NodeState| Some(RpcEndpoint { url: node.addresses?.rpc_url(), cookie: layout.cookie(&node.name) });
+    configure(layout, &names, &Vec::from_iter(state.nodes.iter().filter_map(endpoint)))
 }
 
 /// Writes the configuration of these people's wallets. Each wallet asks its owner's home node first, and then the

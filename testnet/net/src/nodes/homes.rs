@@ -4,20 +4,17 @@
 //! identity only, and must meet first. Each port of a node also has a door on this machine, so wallets, the control
 //! room and an attacker need not know about the routers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use serde::Serialize;
 use tally_meet::output::NoWay;
-use tally_primitives::sync::lock;
-use tally_rpc::client::ClientError;
 use tally_rpc::network::ReachedBy;
 use tally_rpc::node_log;
 use tally_testnet_core::topology::{self, Link};
 
-use super::links::{client, patient_client};
+use super::links::client;
 use super::{Plan, Ports};
 use crate::files::{self, Error, Layout};
 use crate::network::{NodeState, State};
@@ -36,19 +33,18 @@ pub fn links(count: usize) -> Vec<Link> {
 pub struct Homes {
     /// Of all nodes, with the public one.
     pub routers: Vec<Router>,
-    public: SocketAddr,
-    /// By node. They are known as soon as all nodes have answered, and never change.
-    identities: Mutex<BTreeMap<usize, String>>,
+    /// Where the homes reach the public node.
+    pub(crate) public: SocketAddr,
     _parts: (Internet, Vec<Home>, Vec<Door>),
 }
 
 impl Homes {
     /// Makes the routers, and changes the plans so that the nodes start behind them. There must be one more plan than
     /// routers.
-    pub fn build(routers: &[Router], plans: &mut [Plan]) -> Result<Homes, Error> {
+    pub(crate) fn build(routers: &[Router], plans: &mut [Plan]) -> Result<Homes, Error> {
         let routers: Vec<Router> = [&[Router::None], routers].concat();
         let (mut internet, mut homes, mut doors) = (Internet::new()?, Vec::new(), Vec::new());
-        for (index, (plan, router)) in plans.iter_mut().zip(&routers).enumerate() {
+        for (plan, router) in plans.iter_mut().zip(&routers) {
             let home = internet.add_home(*router)?;
             let mut open = |port| {
                 doors.push(Door::open(&home.computer, port)?);
@@ -56,25 +52,11 @@ impl Homes {
             };
             let Ports { peers, rpc, explorer } = plan.ports.unwrap_or(Ports { peers: 0, rpc: 0, explorer: 0 });
             plan.ports = Some(Ports { peers: open(peers)?, rpc: open(rpc)?, explorer: open(explorer)? });
-            plan.dials = links(routers.len()).iter().filter(|link| link.from == index).map(|link| link.to).collect();
             plan.computer = Some(Arc::clone(&home.computer));
             homes.push(home);
         }
         let public = SocketAddr::from((homes[0].address, doors[0].address.port()));
-        Ok(Homes { routers, public, identities: Mutex::default(), _parts: (internet, homes, doors) })
-    }
-
-    pub(crate) fn learn_identities(&self, layout: &Layout, nodes: &[NodeState]) -> Result<(), ClientError> {
-        for (index, node) in nodes.iter().enumerate() {
-            let info = patient_client(layout, node).map(|client| client.network_info()).transpose()?;
-            lock(&self.identities).extend(info.and_then(|info| Some((index, info.node_id?))));
-        }
-        Ok(())
-    }
-
-    /// What others dial to reach a node: an address or an identity.
-    pub fn address(&self, node: usize) -> Option<String> {
-        if node == 0 { Some(self.public.to_string()) } else { lock(&self.identities).get(&node).cloned() }
+        Ok(Homes { routers, public, _parts: (internet, homes, doors) })
     }
 }
 

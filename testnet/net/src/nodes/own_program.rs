@@ -11,6 +11,7 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tally_primitives::hash::BlockHash;
@@ -26,15 +27,18 @@ use crate::network::{Program, Programs};
 /// How long a program may take to print its version. Some systems scan a new program first.
 const VERSION_LIMIT: Duration = Duration::from_secs(30);
 
-/// Dropping it removes the program from the network's directory.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnProgram {
     pub program: Program,
     pub version: Version,
     /// A block that the checkpoint has.
     pub since: BlockHash,
-    dir: PathBuf,
+    dir: Arc<ProgramDir>,
 }
+
+/// Dropping it removes the program from the network's directory.
+#[derive(Debug, PartialEq, Eq)]
+struct ProgramDir(PathBuf);
 
 impl OwnProgram {
     /// Leaves a `tally` or a `node` for the next restart of a node.
@@ -61,14 +65,14 @@ impl OwnProgram {
         let tally = dir.join(format!("{TALLY}{EXE_SUFFIX}"));
         let program =
             if tally.exists() { Programs::within(&tally).node } else { dir.join(format!("node{EXE_SUFFIX}")).into() };
-        Ok(OwnProgram { version: program.version()?, program, since, dir })
+        Ok(OwnProgram { version: program.version()?, program, since, dir: Arc::new(ProgramDir(dir)) })
     }
 }
 
-impl Drop for OwnProgram {
+impl Drop for ProgramDir {
     fn drop(&mut self) {
         // If this fails, the end of the network removes it.
-        let _ = fs::remove_dir_all(&self.dir);
+        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
@@ -114,6 +118,9 @@ fn copy_with_time(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Copies the chain of a stopped node. A checkpoint is complete, or there is none.
 pub(super) fn make_checkpoint(layout: &Layout, node: &str) -> Result<(), Error> {
+    layout.check()?;
+    layout.require_in_place()?;
+
     let data = layout.node_dir(node);
     let checkpoint = layout.checkpoint(node);
     let unfinished = checkpoint.with_extension("new");
@@ -135,6 +142,8 @@ pub(super) fn restore_checkpoint(layout: &Layout, node: &str) -> Result<(), Erro
     if !checkpoint.is_dir() || checkpoint.is_symlink() {
         return Ok(());
     }
+    layout.check()?;
+    layout.require_in_place()?;
 
     let data = layout.node_dir(node);
     // The program may have marked its own index as damaged.

@@ -1,16 +1,18 @@
 //! From options to running processes: makes or opens the network, and plans its nodes.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tally_local::testnet::Chain;
 use tally_primitives::params::Params;
-use tally_process::shell;
+use tally_primitives::parsing::printable::one_line;
+use tally_process::{shell, threads};
 use tally_testnet_core::topology::node_name;
 
-use super::{Claim, Testnet};
+use super::Testnet;
 use crate::cleanup::{added_wallets, clean_up, delete, delete_all, undo_first_start};
 use crate::files::copy::Version;
 use crate::files::{Error, Layout, json_in, remove_if_there, save_json};
@@ -19,7 +21,8 @@ use crate::network::seed::{self, Seed};
 use crate::network::{
     self, Addresses, Conditions, IndexEngine, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
-use crate::nodes::{Homes, Plan, Ports, Supervisor};
+use crate::nodes::{Homes, Plan, Ports};
+use crate::owner::{Claim, Owner, Setup};
 use crate::routers::{Internet, Router};
 use crate::terminal::Interrupts;
 use crate::web::{THIS_MACHINE, share_key};
@@ -42,6 +45,8 @@ const CLASS_HASHRATE: u64 = 20_000;
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     pub dir: Option<PathBuf>,
+    /// By default those that [`Programs::find`] finds.
+    pub programs: Option<Programs>,
     /// A saved network to continue.
     pub from: Option<PathBuf>,
     pub nodes: Option<u8>,
@@ -62,40 +67,18 @@ pub struct Options {
     pub is_closed: bool,
     /// Whether the network is deleted when it stops.
     pub is_temporary: bool,
-}
-
-impl Options {
-    /// Makes the network's directory, unless this machine cannot have the routers.
-    pub fn create_directory(&self) -> Result<Layout, Error> {
-        nodes_for(&self.routers)?;
-        if let Some(first) = self.routers.first() {
-            Internet::new()?.add_home(*first)?;
-        }
-        Layout::create(self.dir.as_deref())
-    }
+    /// Whether the directory may have links and settings that lead out of it.
+    pub is_trusted: bool,
+    /// Whether `testnet down` sends the caller an interrupt. Otherwise it sends a signal.
+    pub obeys_down: bool,
 }
 
 impl Testnet {
-    /// The first step of [`Testnet::start_with`]: starts the processes. `note` receives remarks for the user.
-    pub fn launch(
-        programs: Programs,
-        options: Options,
-        interrupts: &Interrupts,
-        note: &mut dyn FnMut(&str),
-    ) -> Result<Testnet, Error> {
-        let claim = Claim::take(options.create_directory()?, &options)?;
-        Testnet::launch_in(claim, programs, options, interrupts, note)
-    }
-
-    /// Starts the processes in a directory that the caller has claimed. `note` receives remarks for the user.
-    pub fn launch_in(
-        claim: Claim,
-        programs: Programs,
-        mut options: Options,
-        interrupts: &Interrupts,
-        note: &mut dyn FnMut(&str),
-    ) -> Result<Testnet, Error> {
+    /// Starts the processes of a network. Call [`Testnet::wait_until_ready`] next. `note` receives remarks for the user.
+    pub fn launch(mut options: Options, interrupts: &Interrupts, note: &mut dyn FnMut(&str)) -> Result<Testnet, Error> {
+        let programs = options.programs.take().map_or_else(Programs::find, Ok)?;
         options.nodes = options.nodes.or(nodes_for(&options.routers)?);
+        let claim = claim_directory(&options, interrupts)?;
         let layout = claim.layout().clone();
 
         if let Some(file) = &options.from {
@@ -103,51 +86,105 @@ impl Testnet {
         }
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
-        let prepared = open_network(&layout, &programs, &options, note).and_then(|settings| {
-            // A saved network may have seeds.
-            layout.check()?;
-            rules::save_old(&layout)?;
-            if Chain::in_directory(layout.dir()).is_none() {
-                network::renew_chain_id(&layout, Vec::new())?;
-            }
-            let plans = plans(&layout, &settings, &programs, &options)?;
-            note_other_build(&layout, &programs, note)?;
-            Ok((settings, plans))
-        });
-        if prepared.is_err() && options.from.is_some() {
-            // The same command, with better options, needs an empty directory again.
-            let _ = delete_all(&layout);
-        }
-        let (settings, mut plans) = prepared?;
-        let params = rules::load(&layout)?;
+        let setup = prepare(claim, &programs, &options, note)?;
 
+        let settings = setup.settings.clone();
+        let params = rules::load(&layout)?;
         let usual_speed = usual_speed(&params, &settings, &options);
         let mut conditions = replacement::conditions(&layout).unwrap_or_else(|| Conditions::of_stopped(&settings));
         if conditions.hashrates.is_empty() || options.hashrate.is_some() {
             conditions.hashrates.clear();
             conditions.speed = usual_speed;
         }
-        for (mining, rate) in plans.iter_mut().filter_map(|plan| plan.mining.as_mut()).zip(&conditions.hashrates) {
-            mining.limit = *rate;
-        }
 
-        if options.is_closed {
-            share_key(&layout, plans.len())?;
+        let (mut owner, requests) = Owner::new(setup, params.spacing_seconds);
+        owner.continue_from(&settings, &conditions)?;
+        for index in startable_nodes(&layout, &settings, note)? {
+            owner.desired.nodes[index].runs = true;
         }
-        let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
-
-        let mut supervisor = Supervisor::start_without_mistaken(&layout, plans, conditions.speed, note)?;
-        supervisor.set_homes(homes);
-        supervisor.advance_clock(settings.clock_ahead_seconds);
-        supervisor.set_links(&conditions)?;
+        owner.start_nodes()?;
         replacement::forget(&layout)?;
 
-        let mut testnet = Testnet::around(supervisor, programs, settings, params.spacing_seconds);
-        testnet.usual_speed = usual_speed;
-        testnet.claim = Mutex::new(Some(claim));
-        testnet.save_state()?;
-        Ok(testnet)
+        let handle = owner.handle.clone();
+        let thread = threads::spawn("owner", move || owner.run(&requests)).map_err(Error::system("start a thread"))?;
+        Ok(Testnet {
+            layout,
+            programs,
+            settings,
+            spacing_seconds: params.spacing_seconds,
+            seed: Seed::of(&params),
+            usual_speed,
+            is_temporary: options.is_temporary,
+            is_stopping: AtomicBool::new(false),
+            owner: handle,
+            owners_thread: AssertUnwindSafe(Some(thread)),
+            temporary_dir: None,
+        })
     }
+}
+
+/// Makes the network's directory, unless this machine cannot have the routers, and locks it.
+fn claim_directory(options: &Options, interrupts: &Interrupts) -> Result<Claim, Error> {
+    if let Some(first) = options.routers.first() {
+        Internet::new()?.add_home(*first)?;
+    }
+
+    let layout = Layout::create(options.dir.as_deref())?.trusted(options.is_trusted);
+    let mut claim = Claim::take(layout, options.from.as_deref())?;
+    if options.obeys_down {
+        claim.watch(interrupts)?;
+    }
+    Ok(claim)
+}
+
+/// Makes or opens the network, and plans its nodes.
+fn prepare(claim: Claim, programs: &Programs, options: &Options, note: &mut dyn FnMut(&str)) -> Result<Setup, Error> {
+    let layout = claim.layout();
+    let prepared = open_network(layout, programs, options, note).and_then(|settings| {
+        // A saved network may have seeds.
+        layout.check()?;
+        rules::save_old(layout)?;
+        if Chain::in_directory(layout.dir()).is_none() {
+            network::renew_chain_id(layout, Vec::new())?;
+        }
+        let plans = plans(&settings, programs, options)?;
+        note_other_build(layout, programs, note)?;
+        Ok((settings, plans))
+    });
+    if prepared.is_err() && options.from.is_some() {
+        // The same command, with better options, needs an empty directory again.
+        let _ = delete_all(layout);
+    }
+    let (settings, mut plans) = prepared?;
+
+    if options.is_closed {
+        share_key(layout, plans.len())?;
+    }
+    let last_addresses = last_addresses(layout, &plans, options);
+    let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
+    Ok(Setup { claim, settings, plans, last_addresses, homes })
+}
+
+/// The nodes whose `node.toml` has no mistake. The others stay down, and `note` says why. Fails if that leaves none.
+fn startable_nodes(layout: &Layout, settings: &Settings, note: &mut dyn FnMut(&str)) -> Result<Vec<usize>, Error> {
+    let mut startable = Vec::new();
+    let mut mistakes = Vec::new();
+    for index in 0..settings.nodes.into() {
+        match layout.check_node_settings(&node_name(index), false) {
+            Ok(()) => startable.push(index),
+            Err(mistake) => mistakes.push((node_name(index), mistake)),
+        }
+    }
+
+    for (name, mistake) in mistakes {
+        if startable.is_empty() {
+            return Err(mistake);
+        }
+        // The file may be a stranger's.
+        note(&one_line(&format!("note: {mistake}")));
+        note(&format!("note: correct the file, and then type `testnet start {name}`"));
+    }
+    Ok(startable)
 }
 
 /// How many nodes these routers make; `None` if there are none.
@@ -316,29 +353,28 @@ fn choose_old(settings: &mut Settings, params: &Params, options: &Options) -> Re
     Ok(())
 }
 
-fn plans(layout: &Layout, settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
-    let mut plans = Plan::all(settings, &programs.node);
-    if let Some(base) = options.base_port {
-        for (number, plan) in (0..).zip(&mut plans) {
-            plan.ports = Some(fixed_ports(base, number, &plan.name)?);
-        }
-    }
-    if let Some(first) = plans.first_mut() {
-        first.stratum = options.stratum;
-    }
-    for plan in &mut plans {
-        plan.closed = options.is_closed;
-        plan.log.clone_from(&options.log);
-    }
+/// All nodes mine for the miners' wallet.
+fn plans(settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
+    let plan = |number: u8| {
+        let name = node_name(number.into());
+        Ok(Plan {
+            ports: options.base_port.map(|base| fixed_ports(base, number, &name)).transpose()?,
+            log: options.log.clone(),
+            index_engine: settings.index_engine,
+            stratum: options.stratum.filter(|_| number == 0),
+            closed: options.is_closed,
+            ..Plan::new(name, &programs.node, settings.miner.clone())
+        })
+    };
+    (0..settings.nodes).map(plan).collect()
+}
 
-    if options.base_port.is_none() && options.routers.is_empty() {
-        // If the file is damaged, the nodes only get other ports.
-        let last: Vec<Option<Addresses>> = json_in(&layout.ports()).unwrap_or_default();
-        for (plan, last) in plans.iter_mut().zip(last) {
-            plan.preferred = last.map(|last| still_free(last, plan.stratum));
-        }
-    }
-    Ok(plans)
+/// By node. If their file is damaged, the nodes only get other ports.
+fn last_addresses(layout: &Layout, plans: &[Plan], options: &Options) -> Vec<Option<Addresses>> {
+    let has_fixed_ports = options.base_port.is_some() || !options.routers.is_empty();
+    let last: Vec<Option<Addresses>> = json_in(&layout.ports()).filter(|_| !has_fixed_ports).unwrap_or_default();
+
+    plans.iter().zip(last).map(|(plan, last)| Some(still_free(last?, plan.stratum))).collect()
 }
 
 /// The ports of a node, counted from the base. Fails if another program uses one.

@@ -7,7 +7,8 @@ use tally_primitives::units::Height;
 use tally_process::system::processor_seconds;
 use tally_testnet_core::topology::node_name;
 
-use crate::nodes::{Health, Supervisor};
+use crate::nodes::Health;
+use crate::owner::Status;
 
 /// A wait fails after this time without progress.
 pub const STALL_LIMIT: Duration = Duration::from_secs(60);
@@ -66,7 +67,7 @@ impl<T: Ord> Wait<T> {
 
     /// The time until the next look. Short at first, because the user waits; later the nodes need the processor.
     pub fn pause(&self) -> Duration {
-        (self.elapsed() / 50).clamp(Duration::from_millis(5), Duration::from_millis(500))
+        (self.elapsed() / 50).clamp(Duration::from_millis(1), Duration::from_millis(500))
     }
 }
 
@@ -78,10 +79,11 @@ pub struct Starting {
 }
 
 impl Starting {
-    pub fn of(supervisor: &Supervisor) -> Starting {
-        let nodes = supervisor.state().nodes;
-        let pids = (0..nodes.len()).filter(|index| !supervisor.is_ready(*index)).filter_map(|index| nodes[index].pid);
-        Starting { ready: supervisor.ready(), processor_seconds: pids.filter_map(processor_seconds).sum() }
+    pub fn of(status: &Status) -> Starting {
+        let (ready, others): (Vec<usize>, _) =
+            (0..status.desired.nodes.len()).partition(|node| status.observed.is_ready(*node));
+        let pids = others.into_iter().filter_map(|node| status.processes.nodes[node].pid);
+        Starting { ready: ready.len(), processor_seconds: pids.filter_map(processor_seconds).sum() }
     }
 }
 

@@ -3,7 +3,6 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
@@ -15,10 +14,10 @@ use tally_rpc::client::{Client, ClientError};
 use tally_testnet_core::topology::{Link, node_name};
 
 use super::Testnet;
-use super::progress::{Wait, lacking};
-use crate::network::NodeState;
+use super::progress::{LastAnswers, Wait, lacking};
 use crate::nodes::client;
 use crate::nodes::links::sides;
+use crate::owner::Status;
 
 /// A control goes on after this time without progress. A node may refuse what the others have.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -26,9 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// A node that needs longer for an answer counts as hanging.
 const ANSWER_LIMIT: Duration = Duration::from_millis(1_500);
 
-/// Between two looks. Short at first, because a block takes about a millisecond from node to node.
-const SHORTEST_PAUSE: Duration = Duration::from_micros(500);
-const LONGEST_PAUSE: Duration = Duration::from_millis(20);
+/// How long nodes may make no progress before a control returns without their verdicts.
+const VERDICT_LIMIT: Duration = Duration::from_secs(15);
 
 /// What has not arrived yet.
 pub(super) struct Lag {
@@ -37,7 +35,18 @@ pub(super) struct Lag {
     pub text: String,
 }
 
+/// Waits for the nodes of a running network.
+pub struct Relay<'a> {
+    net: &'a Testnet,
+}
+
 impl Testnet {
+    pub fn relay(&self) -> Relay<'_> {
+        Relay { net: self }
+    }
+}
+
+impl Relay<'_> {
     /// Looks until nothing lags. Fails with the last text if there is no progress for `patience`.
     pub(super) fn wait_while_lagging(
         &self,
@@ -47,71 +56,70 @@ impl Testnet {
         let mut wait = Wait::start();
         wait.set_limit(patience);
 
-        while let Some(lag) = look() {
-            if self.is_stopping() || wait.has_stalled_at(Instant::now(), Reverse(lag.amount)) {
-                return Err(lag.text);
-            }
-
-            let pause = (wait.elapsed() / 8).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
-            if pause == LONGEST_PAUSE {
-                self.supervise_or_warn();
-            }
-            thread::sleep(pause);
-        }
-        Ok(())
+        let outcome = self.net.wait(Duration::MAX, || match look() {
+            Some(lag) => wait.has_stalled_at(Instant::now(), Reverse(lag.amount)).then_some(Err(lag.text)),
+            None => Some(Ok(())),
+        });
+        outcome.unwrap_or_else(|| Err("the network stops".to_owned()))
     }
 
-    /// Waits while a node that has just started loads its last mempool. It answers before that.
-    pub(super) fn wait_for_mempool(&self, node: &NodeState) {
-        let Some(client) = client(&self.layout, node) else { return };
-
-        // The next command finds out what is wrong with a node that gets no further.
-        let _ = self.wait_while_lagging(PATIENCE, || {
-            let mempool = client.mempool_info().ok().filter(|mempool| !mempool.loaded)?;
-            Some(Lag { amount: u64::MAX - mempool.size, text: format!("{} loads its mempool", node.name) })
-        });
+    /// [`Relay::wait_while_lagging`] with the patience of a control.
+    pub(super) fn wait_briefly(&self, look: impl FnMut() -> Option<Lag>) -> Result<(), String> {
+        self.wait_while_lagging(PATIENCE, look)
     }
 
     /// On a seeded network, waits until all nodes have what can reach them. Otherwise chance would decide whether a
     /// payment crosses a link that is cut next. Returns a warning if it gives up.
     pub fn settle_if_seeded(&self) -> Option<String> {
-        self.seed?;
+        self.net.seed?;
         self.warning_about(&self.wait_for_neighbours())
     }
 
     /// Waits until all nodes have the blocks and payments that can reach them. Returns why it has given up.
     pub(super) fn wait_for_neighbours(&self) -> Vec<String> {
         let mut problems = Vec::new();
-        for side in sides(0..self.settings.nodes.into(), &self.quick_links()) {
-            let mut neighbours = Neighbours::of(self, side[0]);
-            neighbours.wait_for_equal_work(self);
-            neighbours.wait_for_payments(self, &side);
+        for side in self.sides() {
+            let mut neighbours = Neighbours::of(self.net, side[0]);
+            neighbours.wait_for_equal_work(self.net);
+            neighbours.wait_for_payments(self.net, &side);
             problems.extend(neighbours.problems);
         }
         problems
     }
 
+    /// Waits until each node has accepted or refused the chains of the others.
+    pub(super) fn wait_for_verdicts(&self) {
+        let mut answers = LastAnswers::new(self.net.survey().health);
+        let mut wait = Wait::start_at(answers.progress(), VERDICT_LIMIT);
+
+        self.net.wait(Duration::MAX, || {
+            let survey = self.net.survey();
+            answers.update(&survey.health);
+            (survey.has_all_verdicts() || wait.has_stalled(Instant::now(), || answers.progress())).then_some(())
+        });
+    }
+
     /// Only a seeded network promises that a command has the same result each time.
     pub(super) fn warning_about(&self, problems: &[String]) -> Option<String> {
-        let problem = problems.first().filter(|_| self.seed.is_some())?;
+        let problem = problems.first().filter(|_| self.net.seed.is_some())?;
         Some(format!("{problem}, so another run may give other hashes"))
     }
 
     /// Whether blocks get from one node to the other over quick links.
     pub(super) fn are_connected(&self, one: usize, other: usize) -> bool {
-        let sides = sides(0..self.settings.nodes.into(), &self.quick_links());
-        sides.iter().any(|side| side.contains(&one) && side.contains(&other))
+        self.sides().iter().any(|side| side.contains(&one) && side.contains(&other))
     }
 
-    /// The links between nodes that are ready, except those that are cut or slow.
-    fn quick_links(&self) -> Vec<Link> {
-        let mut links = self.open_links();
-
-        let supervisor = self.supervisor();
-        let slow = supervisor.wiring().slow();
-        links.retain(|link| !slow.contains_key(link) && supervisor.is_ready(link.from) && supervisor.is_ready(link.to));
-        links
+    fn sides(&self) -> Vec<Vec<usize>> {
+        sides(0..self.net.settings.nodes.into(), &quick_links(&self.net.status()))
     }
+}
+
+/// The links between nodes that are ready, except those that are cut or slow.
+fn quick_links(Status { desired, observed, .. }: &Status) -> Vec<Link> {
+    let mut links = desired.open_links();
+    links.retain(|link| desired.links[link].is_quick() && observed.is_ready(link.from) && observed.is_ready(link.to));
+    links
 }
 
 /// A node, and all that it reaches over quick links. A node that lets a wait fail is left out of the later ones.
@@ -128,8 +136,9 @@ pub(super) struct Neighbours {
 
 impl Neighbours {
     pub fn of(net: &Testnet, own: usize) -> Neighbours {
-        let links = net.quick_links();
-        let nodes = net.supervisor().state().nodes;
+        let status = net.status();
+        let links = quick_links(&status);
+        let nodes = status.processes.nodes;
         let side = sides(0..nodes.len(), &links).into_iter().find(|side| side.contains(&own) && side.len() > 1);
 
         let mut clients = BTreeMap::new();
@@ -159,7 +168,7 @@ impl Neighbours {
 
     fn wait_for_chains(&mut self, net: &Testnet, agree: impl Fn(&BlockchainInfo, &BlockchainInfo) -> bool) {
         let mut others = Vec::new();
-        let outcome = net.wait_while_lagging(PATIENCE, || {
+        let outcome = net.relay().wait_briefly(|| {
             let chains = self.ask(Client::blockchain_info);
             let own = chains.get(&self.own)?;
             self.is_tied = chains.values().any(|chain| chain.bestblockhash != own.bestblockhash);
@@ -180,7 +189,7 @@ impl Neighbours {
     /// Waits until the `receivers` have the transactions that are in any mempool at the start.
     pub fn wait_for_payments(&mut self, net: &Testnet, receivers: &[usize]) {
         let mut awaited: Option<BTreeSet<Txid>> = None;
-        let outcome = net.wait_while_lagging(PATIENCE, || {
+        let outcome = net.relay().wait_briefly(|| {
             let pools = self.ask(|client| client.call::<BTreeSet<Txid>>("getrawmempool", Vec::new()));
             let awaited = awaited.get_or_insert_with(|| pools.values().flatten().copied().collect());
             // The others are confirmed or replaced.
@@ -219,13 +228,8 @@ impl Neighbours {
 
     /// Asks all at the same time, and leaves out those that do not answer.
     fn ask<T: Send>(&mut self, question: impl Fn(&Client) -> Result<T, ClientError> + Sync) -> BTreeMap<usize, T> {
-        let mut answers: BTreeMap<usize, T> = thread::scope(|scope| {
-            let mut tasks = Vec::new();
-            for (index, client) in &self.clients {
-                tasks.push((*index, threads::beside(scope, || question(client))));
-            }
-            tasks.into_iter().filter_map(|(index, task)| Some((index, task.join().ok()?.ok()?))).collect()
-        });
+        let answers = threads::in_parallel(&self.clients, |(index, client)| Some((*index, question(client).ok()?)));
+        let mut answers = BTreeMap::from_iter(answers.into_iter().flatten());
 
         let silent = Vec::from_iter(self.clients.keys().copied().filter(|index| !answers.contains_key(index)));
         self.problems.extend(silent.iter().map(|index| format!("{} does not answer", node_name(*index))));

@@ -73,6 +73,23 @@ fn a_running_network_goes_back_repeatedly() {
 }
 
 #[test]
+fn a_kill_never_blocks_a_restore() {
+    let shell = Shell::new();
+    shell.must("testnet up -d --nodes 3 --hashrate 0 --made-for 1k");
+    shell.must("testnet save start.tar.gz");
+
+    for _ in 0..3 {
+        let old_chain = fs::read(shell.data().join("chain.json")).unwrap();
+        let restore = shell.start(RESTORE);
+        eventually("the files are replaced", || fs::read(shell.data().join("chain.json")).unwrap() != old_chain);
+
+        shell.must("testnet kill node-3");
+        restore.finish().expect(0, "the network is back");
+        shell.must("testnet mine node-1");
+    }
+}
+
+#[test]
 fn a_stopped_network_goes_back_with_its_links() {
     let shell = Shell::new();
     shell.must(UP);

@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tally_net::files::{Layout, json_in};
 use tally_net::network::Programs;
+use tally_net::terminal::Interrupts;
 use tally_net::testnet::{Options, Testnet};
 use tally_system::network::{PATIENCE, outcome, programs, testnet};
 use tally_testnet_core::state::{Agreement, Mining};
@@ -13,12 +14,17 @@ use tally_testnet_core::state::{Agreement, Mining};
 fn start(dir: &Path) -> Testnet {
     let options = Options {
         dir: Some(dir.to_owned()),
+        programs: Some(Programs::find_in(&programs()).expect("the programs")),
         nodes: Some(2),
         hashrate: Some(0),
         made_for: Some(100),
         ..Options::default()
     };
-    Testnet::start_with(Programs::find_in(&programs()).expect("the programs"), options).expect("it starts")
+
+    let (_sender, interrupts) = Interrupts::channel();
+    let net = Testnet::launch(options, &interrupts, &mut |_| {}).expect("it starts");
+    net.wait_until_ready(&interrupts, &mut |_| {}).expect("it is ready");
+    net
 }
 
 #[test]
@@ -44,13 +50,16 @@ fn a_tied_network_starts_again() {
 fn wallets_can_read_why_no_block_comes() {
     let dir = tempfile::tempdir().expect("a directory");
     let net = start(dir.path());
-    net.set_speed(0.0, false);
-    net.kill("node-2").expect("killed");
+    net.set_speed(0.0);
+    net.node("node-2").and_then(|node| node.kill()).expect("killed");
     assert_eq!(net.survey().state.mining, Mining::Paused);
 
     let lines =
         ["1 node is at block 0.", "The miners are paused. `testnet speed 1`", "Node 2 is down. `testnet start node-2`"];
-    assert_eq!(json_in::<Value>(&net.layout.condition()), Some(json!({ "lines": lines, "can_mine": false })));
+    assert_eq!(
+        net.wait(PATIENCE, || json_in::<Value>(&net.layout.condition())),
+        Some(json!({ "lines": lines, "can_mine": false }))
+    );
 
     net.stop(|| false).expect("stopped");
     assert!(!net.layout.condition().exists());
@@ -60,7 +69,8 @@ fn wallets_can_read_why_no_block_comes() {
 fn ports_stay_unless_they_are_taken() {
     let dir = tempfile::tempdir().expect("a directory");
     let ports = |net: Testnet| -> Vec<_> {
-        net.processes()
+        net.status()
+            .processes
             .nodes
             .iter()
             .filter_map(|node| node.addresses)

@@ -1,9 +1,8 @@
 use serde_json::json;
 use tally_net::files::Layout;
 use tally_net::network::{Addresses, NodeState, State};
-use tally_net::nodes::Health;
+use tally_net::nodes::{Health, Survey};
 use tally_net::terminal::Colours;
-use tally_net::testnet::Survey;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
@@ -34,7 +33,7 @@ fn the_json_has_the_documented_fields() {
         waiting: 1,
         warnings: Vec::new(),
     };
-    let report = Report::new(&layout, &Survey::new(state, vec![Some(health), None]));
+    let report = Report::new(&layout, &Survey::new(state, vec![Some(health), None], Vec::new()));
     let path = |name: &str| layout.dir().join(name);
     assert_eq!(
         json!(report),

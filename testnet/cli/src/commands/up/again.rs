@@ -10,7 +10,7 @@ use tally_net::files::{Error, Layout};
 use tally_net::network::seed::Seed;
 use tally_net::network::{IndexEngine, rules};
 use tally_net::terminal::{Interrupts, to_json};
-use tally_net::testnet::{Claim, Testnet};
+use tally_net::testnet::Testnet;
 use tally_process::shell;
 
 use super::{UpArgs, detach, output};
@@ -27,29 +27,38 @@ const ENDING: [&str; 3] = ["--for", "--delete", "--until-eof"];
 /// The values of options, by their names.
 type Values = BTreeMap<String, String>;
 
-/// Takes the directory. `None` if the wanted network runs there: then this has printed its summary.
-pub(super) fn claim(layout: &Layout, args: &UpArgs, interrupts: &Interrupts) -> Result<Option<Claim>, Error> {
-    let wanted = typed_values(args);
-    let may_repeat = args.detach && args.from.is_none() && ending_option(&wanted).is_none();
+/// Launches the network. `None` if the wanted one runs already: then this has printed its summary.
+pub(super) fn launch(
+    args: &UpArgs,
+    interrupts: &Interrupts,
+    note: &mut dyn FnMut(&str),
+) -> Result<Option<Testnet>, Error> {
+    let may_repeat = args.detach && args.from.is_none() && ending_option(&typed_values(args)).is_none();
     let mut unknown = 0;
 
     // The other `up` may still be starting, or be stopping already.
-    let running = loop {
-        let in_use = match Claim::take(layout.clone(), &args.options()) {
+    loop {
+        let in_use = match Testnet::launch(args.options(), interrupts, note) {
             Err(error @ Error::InUse { .. }) if may_repeat => error,
-            taken => return taken.map(Some),
+            launched => return launched.map(Some),
         };
 
-        match Holder::load(layout).filter(|_| StopRequest::load(layout).is_none()) {
-            Some(Holder { options: Some(running), .. }) => break running,
+        let layout = Layout::open_here(args.dir.dir.as_deref())?;
+        match Holder::load(&layout).filter(|_| StopRequest::load(&layout).is_none()) {
+            Some(Holder { options: Some(running), .. }) => {
+                return accept_running(&layout, args, &running).map(|()| None);
+            }
             Some(_) => {}
             None if unknown < MAX_UNKNOWN => unknown += 1,
             None => return Err(in_use),
         }
         interrupts.pause(PAUSE)?;
-    };
+    }
+}
 
-    if let Some(difference) = difference(&wanted, &running) {
+fn accept_running(layout: &Layout, args: &UpArgs, running: &Values) -> Result<(), Error> {
+    let wanted = typed_values(args);
+    if let Some(difference) = difference(&wanted, running) {
         let error = Error::other(format!("a network already runs in {}, but {difference}", layout.dir().display()));
         let dir = shell::word(layout.dir());
         let hint = match args.seed.is_some() && wanted.get("--seed") != running.get("--seed") {
@@ -58,7 +67,7 @@ pub(super) fn claim(layout: &Layout, args: &UpArgs, interrupts: &Interrupts) -> 
         };
         return Err(error.with_hint(&hint));
     }
-    summarize(layout, args).map(|()| None)
+    summarize(layout, args)
 }
 
 /// An option that is left out agrees with every value, as it means "as last time" for a stopped network.

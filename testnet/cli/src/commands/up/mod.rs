@@ -2,13 +2,12 @@
 
 mod again;
 mod detach;
-mod monitor;
 mod output;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args as ClapArgs, ValueEnum};
@@ -20,7 +19,8 @@ use tally_local::testnet::running_above;
 use tally_net::files::holder::Holder;
 use tally_net::files::{Error, Layout};
 use tally_net::network::seed::Seed;
-use tally_net::network::{IndexEngine, MAX_NODES, Programs};
+use tally_net::network::{IndexEngine, MAX_NODES};
+use tally_net::owner::Event;
 use tally_net::routers::Router;
 use tally_net::terminal::{Interrupts, warnings};
 use tally_net::testnet::{Options, Testnet};
@@ -32,8 +32,13 @@ use tally_web::site::SiteUrl;
 
 use super::status::Report;
 use super::{DirArgs, parse_hash_rate};
-use monitor::TerminalMonitor;
 use output::Output;
+
+/// Between two looks at the network's events while somebody uses the control room.
+const BUSY_PAUSE: Duration = Duration::from_millis(100);
+
+/// The same at other times. The terminal is redrawn this often.
+const IDLE_PAUSE: Duration = Duration::from_millis(500);
 
 /// The options that `testnet up -h` only names.
 const HEADINGS: &Groups = &[
@@ -176,6 +181,7 @@ impl UpArgs {
     fn options(&self) -> Options {
         Options {
             dir: self.dir.dir.clone(),
+            programs: None,
             from: self.from.clone(),
             nodes: self.nodes,
             hashrate: self.hashrate,
@@ -191,6 +197,8 @@ impl UpArgs {
             is_class: self.class.is_some(),
             is_closed: self.closed,
             is_temporary: self.delete,
+            is_trusted: self.dir.trust_dir,
+            obeys_down: true,
         }
     }
 }
@@ -202,24 +210,19 @@ pub fn run(args: &UpArgs) -> Result<(), Error> {
 
     let interrupts = if args.until_eof { Interrupts::catch_and_read_input()? } else { Interrupts::catch()? };
     let mut output = Output::new(args.json, args.in_background);
-    let programs = Programs::find()?;
+    let Some(net) = again::launch(args, &interrupts, &mut |note| output.say(note))? else { return Ok(()) };
 
-    let layout = args.options().create_directory()?.trusted(args.dir.trust_dir);
-    let Some(mut claim) = again::claim(&layout, args, &interrupts)? else { return Ok(()) };
-    claim.watch(&interrupts)?;
     // A program that starts a network for itself knows where it is.
-    let _record = if args.until_eof { None } else { Record::write(layout.dir()) };
-    if let Some(note) = note_about_network_above(&layout) {
+    let _record = if args.until_eof { None } else { Record::write(net.layout.dir()) };
+    if let Some(note) = note_about_network_above(&net.layout) {
         output.say(&note);
     }
-
-    let net = Testnet::launch_in(claim, programs, args.options(), &interrupts, &mut |note| output.say(note))?;
-    if let Some(seed) = Seed::of_network(&layout) {
+    if let Some(seed) = Seed::of_network(&net.layout) {
         output.say(&format!("note: everybody knows the keys of seed {seed}, so use these wallets nowhere else"));
     }
 
     let mut run = Run { room: None, net: Arc::new(net), interrupts, warnings: warnings(), output };
-    let result = match run.start(args).and_then(|()| run.show_network(args.for_seconds)) {
+    let result = match run.start(args).map(|events| run.show_network(&events, args.for_seconds)) {
         Err(Error::Interrupted) => Ok(()),
         result => result,
     };
@@ -252,12 +255,10 @@ fn open_control_room(net: &Arc<Testnet>, args: &UpArgs) -> Result<ControlRoom, E
         opening.enable_tls(&net.layout)?;
     }
 
-    let room = match args.web {
-        Some(web) => ControlRoom::open(web.or(THIS_MACHINE), opening, net)?,
-        None => ControlRoom::open_at_usual_address(&opening, net)?,
-    };
-    room.resume()?;
-    Ok(room)
+    match args.web {
+        Some(web) => ControlRoom::open(web.or(THIS_MACHINE), opening, net),
+        None => ControlRoom::open_at_usual_address(&opening, net),
+    }
 }
 
 /// A network that was launched, with its control room and its output.
@@ -265,28 +266,30 @@ struct Run {
     room: Option<ControlRoom>,
     net: Arc<Testnet>,
     interrupts: Interrupts,
-    /// The warnings of the control room's server.
+    /// The warnings of the network's owner, and of the control room's server.
     warnings: Receiver<String>,
     output: Output,
 }
 
 impl Run {
-    /// Returns when the network is ready.
-    fn start(&mut self, args: &UpArgs) -> Result<(), Error> {
+    /// Returns when the network is ready, with its events since all nodes answer.
+    fn start(&mut self, args: &UpArgs) -> Result<Receiver<Event>, Error> {
         self.net.wait_for_nodes(&self.interrupts, &mut |text| self.output.progress(text))?;
+        let events = self.net.watch();
 
-        // The room opens before the nodes are linked, so that it sees their first blocks arrive.
+        // The room opens before the nodes agree, which may take long.
         if !args.no_web {
             self.room = Some(open_control_room(&self.net, args)?);
         }
 
-        let survey = self.net.connect(&self.interrupts, &mut |text| self.output.progress(text))?;
+        let survey = self.net.wait_until_ready(&self.interrupts, &mut |text| self.output.progress(text))?;
         if let Some(room) = &self.room {
             room.show_state(&survey.state);
         }
         Holder::save(&self.net.layout, Some(again::values_of(&self.net, args)?))?;
 
-        self.print_ready(&Report::new(&self.net.layout, &survey), args)
+        self.print_ready(&Report::new(&self.net.layout, &survey), args)?;
+        Ok(events)
     }
 
     /// Says what the user can do now. With `--detach`, the command returns after this.
@@ -306,19 +309,41 @@ impl Run {
     }
 
     /// Shows the network in the terminal and in the control room, until Ctrl-C or until the time is over.
-    fn show_network(&mut self, seconds: Option<u64>) -> Result<(), Error> {
-        let limit = seconds.map(Duration::from_secs);
-        let mut terminal = TerminalMonitor {
-            output: &mut self.output,
-            layout: &self.net.layout,
-            room: self.room.as_ref(),
-            warnings: &self.warnings,
-            report: None,
-        };
+    fn show_network(&mut self, events: &Receiver<Event>, seconds: Option<u64>) {
+        let end = seconds.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
+        let mut drawn_at = Instant::now();
+        loop {
+            let pause = if self.room.as_ref().is_some_and(ControlRoom::is_in_use) { BUSY_PAUSE } else { IDLE_PAUSE };
+            let pause = end.map_or(pause, |end| end.saturating_duration_since(Instant::now()).min(pause));
+            if self.interrupts.wait(pause) || end.is_some_and(|end| Instant::now() >= end) {
+                return;
+            }
 
-        match self.room.as_ref() {
-            Some(mut room) => self.net.keep_running(limit, &self.interrupts, &mut [&mut room, &mut terminal]),
-            None => self.net.keep_running(limit, &self.interrupts, &mut [&mut terminal]),
+            self.show_news(events);
+            if drawn_at.elapsed() >= IDLE_PAUSE {
+                self.output.draw();
+                drawn_at = Instant::now();
+            }
+        }
+    }
+
+    fn show_news(&mut self, events: &Receiver<Event>) {
+        for warning in self.warnings.try_iter() {
+            self.output.notice(&warning);
+        }
+
+        if let Some(room) = &self.room {
+            self.output.class(room.class());
+            room.tick().inspect(|notice| self.output.notice(notice));
+            room.journal().iter().for_each(|line| self.output.event(line));
+        }
+
+        for event in events.try_iter() {
+            match event {
+                Event::Notice(said) => self.output.notice(&said.to_string()),
+                Event::Surveyed(survey) => self.output.refresh(&Report::new(&self.net.layout, &survey)),
+                Event::Changed(_) | Event::Restored(_) => {}
+            }
         }
     }
 

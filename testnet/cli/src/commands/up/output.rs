@@ -54,7 +54,7 @@ enum Mode {
 
 pub(super) struct Output {
     mode: Mode,
-    /// Standard output, or standard error if the other is for JSON. The nodes need this thread, so it waits for no reader.
+    /// Standard output, or standard error if the other is for JSON. The page needs this thread, so it waits for no reader.
     log: Log,
     /// The nodes' warnings that were shown and still hold.
     warnings: BTreeSet<String>,
@@ -274,7 +274,7 @@ impl Output {
         self.log.line(&format!("{time}  height {height}  {}  {together}/{count} nodes", ShortId::WIDE.of(tip)));
     }
 
-    fn draw(&mut self) {
+    pub(super) fn draw(&mut self) {
         let (Mode::Live(screen), false) = (&mut self.mode, self.log.is_stalled()) else {
             return;
         };
@@ -449,7 +449,7 @@ impl Suggestions<'_> {
 /// shown.
 fn money(net: &Testnet) -> Option<String> {
     let Testnet { layout, programs, settings, .. } = net;
-    let people = net.people();
+    let people = net.status().people;
     let others = people.iter().filter(|person| person.address != settings.miner);
     let names: Vec<String> = others.map(|person| person.name.clone()).collect();
     let named = &names[..names.len().min(MAX_NAMES)];

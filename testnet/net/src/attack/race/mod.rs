@@ -61,8 +61,7 @@ pub struct AttackContext<'a> {
     pub programs: &'a Programs,
     pub interrupts: &'a Interrupts,
     pub screen: &'a mut AttackScreen,
-    /// Supervises the honest nodes, unless another process does. Their supervisor pauses their miners. An error ends
-    /// the attack.
+    /// Called many times a second. An error ends the attack.
     pub look_after: &'a mut dyn FnMut() -> Result<(), Error>,
     pub room: CallRoom<'a>,
     pub terms: Terms,
@@ -476,7 +475,7 @@ impl Race<'_, '_> {
 
         self.reporter.sync()?;
 
-        // A supervisor that was suspended begins the pause late.
+        // An owner that was suspended begins the pause late.
         if self.pause_lock.is_some() && !self.are_miners_paused {
             self.are_miners_paused = self.honest.merchants().is_paused()?;
         }

@@ -3,7 +3,7 @@
 //! The odds assume that publishing takes no time, and that nobody stops to read. Without a pause, the attacker could
 //! lose after she has won, and the bill would miss blocks.
 //!
-//! The attack holds a lock, and the supervisor of the honest nodes pauses their miners for as long. A lock needs no
+//! The attack holds a lock, and the [owner](crate::owner) of the network pauses their miners for as long. A lock needs no
 //! control room. The attacker uses her node's own miner, which stops and starts within milliseconds of theirs. A
 //! separate process would not. Mining has no memory, so the length of a pause favours neither side.
 
@@ -17,8 +17,8 @@ use super::{AttackContext, POLL_EVERY, Race};
 use crate::files::{Error, Layout};
 use crate::network::State;
 
-/// How long the supervisor may take to pause or resume. After that the race goes on without it.
-const SUPERVISOR_LIMIT: Duration = Duration::from_secs(10);
+/// How long the owner may take to pause or resume. After that the race goes on without it.
+const OWNER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Short, because in this time only one side mines.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
@@ -37,14 +37,14 @@ impl Race<'_, '_> {
         }
 
         let path = self.context.layout.pause_lock();
-        let lock = FileLock::acquire(|| open_lock_file(&path), SUPERVISOR_LIMIT);
+        let lock = FileLock::acquire(|| open_lock_file(&path), OWNER_LIMIT);
         self.pause_lock = Some(lock.map_err(|error| Error::other(format!("cannot lock {}: {error}", path.display())))?);
 
         // She follows the merchant's miner. If she waited for a node that hangs, she would mine alone.
-        self.are_miners_paused = wait_for_supervisor(self.context, || self.honest.merchants().is_paused())?;
+        self.are_miners_paused = wait_for_owner(self.context, || self.honest.merchants().is_paused())?;
         self.update_attackers_miner()?;
         if self.are_miners_paused {
-            wait_for_supervisor(self.context, || self.honest.are_paused())?;
+            wait_for_owner(self.context, || self.honest.are_paused())?;
         }
 
         // The control room pauses the phones of a class.
@@ -58,15 +58,15 @@ impl Race<'_, '_> {
             return Ok(());
         }
 
-        // A limit that was 0 before the pause stays so. Then only the supervisor can say that it has ended.
+        // A limit that was 0 before the pause stays so. Then only the owner can say that it has ended.
         self.pause_lock = None;
         let layout = self.context.layout;
         let have_resumed = || Ok(!self.honest.merchants().is_paused()? || has_pause_ended(layout)?);
 
         // While `up` is suspended, the honest miners stay paused. She would mine alone, and win with any share.
-        if !wait_for_supervisor(self.context, have_resumed)? {
+        if !wait_for_owner(self.context, have_resumed)? {
             self.context.screen.tell("The miners stay paused: `up` does not answer. After Ctrl-Z, type `fg` there.")?;
-            while !wait_for_supervisor(self.context, have_resumed)? {
+            while !wait_for_owner(self.context, have_resumed)? {
                 layout.require_running()?;
             }
         }
@@ -159,7 +159,7 @@ impl Race<'_, '_> {
 /// The attack before this one may have been killed a moment ago.
 pub(super) fn wait_for_end_of_earlier_pause(context: &mut AttackContext<'_>) -> Result<(), Error> {
     let layout = context.layout;
-    wait_for_supervisor(context, || has_pause_ended(layout)).map(drop)
+    wait_for_owner(context, || has_pause_ended(layout)).map(drop)
 }
 
 fn has_pause_ended(layout: &Layout) -> Result<bool, Error> {
@@ -167,12 +167,9 @@ fn has_pause_ended(layout: &Layout) -> Result<bool, Error> {
 }
 
 /// Returns false if the time is over.
-fn wait_for_supervisor(
-    context: &mut AttackContext<'_>,
-    is_done: impl Fn() -> Result<bool, Error>,
-) -> Result<bool, Error> {
+fn wait_for_owner(context: &mut AttackContext<'_>, is_done: impl Fn() -> Result<bool, Error>) -> Result<bool, Error> {
     let mut waited = Duration::ZERO;
-    while waited < SUPERVISOR_LIMIT {
+    while waited < OWNER_LIMIT {
         let started = Instant::now();
         (context.look_after)()?;
         if is_done()? {
@@ -180,8 +177,8 @@ fn wait_for_supervisor(
         }
         context.interrupts.pause(LOOK_EVERY)?;
 
-        // A round in which the laptop slept must not use up the time: the supervisor has slept too.
-        waited += started.elapsed().min(SUPERVISOR_LIMIT / 2);
+        // A round in which the laptop slept must not use up the time: the owner has slept too.
+        waited += started.elapsed().min(OWNER_LIMIT / 2);
     }
     Ok(false)
 }

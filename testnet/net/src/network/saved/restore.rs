@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -132,11 +131,7 @@ impl<'a> Plan<'a> {
     }
 
     fn require_same_keys(&self, program: &Program) -> Result<(), Error> {
-        thread::scope(|scope| {
-            let compare = |owner| threads::beside(scope, move || self.compare_keys(program, owner));
-            let tasks = Vec::from_iter(self.owners.iter().map(String::as_str).map(compare));
-            tasks.into_iter().try_for_each(|task| task.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-        })
+        threads::in_parallel(&self.owners, |owner| self.compare_keys(program, owner)).into_iter().collect()
     }
 
     fn compare_keys(&self, program: &Program, owner: &str) -> Result<(), Error> {

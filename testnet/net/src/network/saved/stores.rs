@@ -2,7 +2,6 @@
 
 use std::path::{MAIN_SEPARATOR, Path};
 use std::process::Stdio;
-use std::thread;
 
 use tally_process::files::list_directory;
 use tally_process::threads;
@@ -30,11 +29,7 @@ pub(super) fn check_stores(file: &Path, staging: &Staging, program: &Program) ->
             None => Ok(()),
         }
     };
-    thread::scope(|scope| {
-        let start = |index| threads::beside(scope, move || check_node(index));
-        let tasks = Vec::from_iter((0..settings.nodes.into()).map(start));
-        tasks.into_iter().try_for_each(|task| task.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-    })?;
+    threads::in_parallel(0..settings.nodes.into(), check_node).into_iter().collect::<Result<(), _>>()?;
 
     files::remove_if_there(&saved.old_network_file())
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 
-use super::{MAX_NODES, Mining, Plan, Ports};
+use super::{MAX_NODES, Plan, Ports, Start};
 use crate::files::Layout;
 use crate::network::Addresses;
 use crate::network::rules::fresh;
@@ -27,41 +27,37 @@ fn a_plan_becomes_a_command_line() {
     let layout = Layout::create(Some(dir.path())).expect("a layout");
     let prefix = fresh(1, 1).expect("a network").address_prefix;
     let address = Address::new(prefix, LockHash::from_bytes([7; 32]));
-    let mut plan = Plan {
-        mining: Some(Mining { address: address.clone(), limit: 1e5 }),
-        payout: Some(address.clone()),
-        ..Plan::new("node-1".to_owned(), &PathBuf::from("/bin/node").into())
-    };
-    let line = |plan: &Plan, usual, peers: &[_]| {
-        plan.arguments(&layout, usual, peers, &plan.name).join(" ").replace(&layout.dir().display().to_string(), "D")
+    let mut plan = Plan::new("node-1".to_owned(), &PathBuf::from("/bin/node").into(), address.clone());
+    let line = |plan: &Plan, addresses| {
+        let start = Start { addresses, limit: 1e5, ..Start::default() };
+        plan.arguments(&layout, &start).join(" ").replace(&layout.dir().display().to_string(), "D")
     };
     let common = "run --network D/network.toml --data-dir D/node-1";
     let mining = format!("--mine {address} --mine-threads 1 --mine-limit 100000");
     assert_eq!(
-        line(&plan, None, &[]),
+        line(&plan, None),
         format!(
             "{common} --listen 127.0.0.1:0 --rpc-listen 127.0.0.1:0 --web-listen 127.0.0.1:0 --web-names D/names.toml --payout {address} --max-outbound 0 --mine-name node-1 {mining}"
         )
     );
     let at = |port: u16| format!("127.0.0.1:{port}").parse().expect("an address");
     let usual = Some(Addresses { listen: at(5), rpc: at(6), web: Some(at(4)), stratum: Some(at(3)) });
-    plan.mining = None;
     assert_eq!(
-        line(&plan, usual, &[at(7).to_string(), at(8).to_string()]),
+        line(&plan, usual),
         format!(
-            "{common} --listen 127.0.0.1:5 --rpc-listen 127.0.0.1:6 --web-listen 127.0.0.1:4 --web-names D/names.toml --payout {address} --max-outbound 0 --connect 127.0.0.1:7 --connect 127.0.0.1:8 --mine-name node-1"
+            "{common} --listen 127.0.0.1:5 --rpc-listen 127.0.0.1:6 --web-listen 127.0.0.1:4 --web-names D/names.toml --payout {address} --max-outbound 0 --mine-name node-1 {mining}"
         )
     );
     plan.ports = Some(Ports { peers: 9, rpc: 10, explorer: 11 });
     plan.stratum = Some(at(0));
     assert_eq!(
-        line(&plan, None, &[]),
+        line(&plan, None),
         format!(
-            "{common} --listen 127.0.0.1:9 --rpc-listen 127.0.0.1:10 --web-listen 127.0.0.1:11 --web-names D/names.toml --payout {address} --stratum-listen 127.0.0.1:0 --max-outbound 0 --mine-name node-1"
+            "{common} --listen 127.0.0.1:9 --rpc-listen 127.0.0.1:10 --web-listen 127.0.0.1:11 --web-names D/names.toml --payout {address} --stratum-listen 127.0.0.1:0 --max-outbound 0 --mine-name node-1 {mining}"
         )
     );
     plan.closed = true;
-    assert!(line(&plan, None, &[]).contains(" --web-listen 127.0.0.1:11 --web-names D/names.toml --web-closed true "));
+    assert!(line(&plan, None).contains(" --web-listen 127.0.0.1:11 --web-names D/names.toml --web-closed true "));
     // Miners keep trying the old address.
-    assert!(line(&plan, usual, &[]).contains(" --stratum-listen 127.0.0.1:3 "));
+    assert!(line(&plan, usual).contains(" --stratum-listen 127.0.0.1:3 "));
 }

@@ -7,7 +7,7 @@ use tally_testnet_core::topology::Link;
 
 use super::{START_MS, hash, listen, model, report};
 use crate::model::{Event, LinkState};
-use crate::view_model::{BROKEN_MS, Report, ViewModel};
+use crate::view_model::{Report, ViewModel};
 
 #[test]
 fn the_supervisor_corrects_which_links_are_cut() {
@@ -49,20 +49,13 @@ fn links_are_up_cut_or_down() {
     model.cut(link, true);
     let events = model.drain(START_MS);
     assert!(events.iter().any(|event| matches!(event, Event::Link { link } if link.state == LinkState::Cut)));
-    // The nodes are still connected, so the link is wrong after some time.
-    assert_eq!(model.wrong_links(START_MS), []);
-    assert_eq!(model.wrong_links(START_MS + BROKEN_MS), [link]);
     model.report(1, &Report { dialled: vec![listen(0)], ..report(1, 0, hash(0)) });
     assert_eq!(state(&model, 0, 1), LinkState::Cut, "the user cut it");
     model.report(1, &Report { dialled: vec![], ..report(1, 0, hash(0)) });
-    assert_eq!(model.wrong_links(START_MS + 9 * BROKEN_MS), []);
     model.cut(link, false);
     assert_eq!(state(&model, 0, 1), LinkState::Down, "healed, and not connected yet");
-    assert_eq!(model.wrong_links(START_MS), []);
-    assert_eq!(model.wrong_links(START_MS + BROKEN_MS), [link]);
     model.process(2, None, None, None);
     assert_eq!((state(&model, 0, 2), state(&model, 2, 3)), (LinkState::Down, LinkState::Down));
-    assert_eq!(model.wrong_links(START_MS), [], "a node that is down has no wrong links");
 }
 
 #[test]

@@ -1,9 +1,8 @@
-//! Cables: the nodes of a network run on one machine and hear each other at once, so two histories hardly ever grow by
-//! themselves. A cable carries the bytes of a link between two nodes, and each takes as long as the user wants.
+//! The nodes of a network run on one machine and hear each other at once, so two branches hardly ever grow by
+//! themselves. A proxy carries the bytes of a link between two nodes, and delays them for as long as the user wants.
 //!
-//! The node that dials the link connects to the cable, and the cable connects to the other node.
+//! The node that dials the link connects to the proxy, and the proxy connects to the other node.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -15,11 +14,9 @@ use serde_json::json;
 use tally_primitives::sync::lock;
 use tally_process::threads;
 use tally_testnet_core::refusal::Refusal;
-use tally_testnet_core::topology::{self, Link};
 
-use super::{Homes, homes};
 use crate::files::Error;
-use crate::network::{MAX_DELAY, NodeState};
+use crate::network::MAX_DELAY;
 
 /// Reads a delay in seconds.
 pub fn delay(seconds: f64) -> Result<Duration, Error> {
@@ -31,7 +28,7 @@ pub fn delay(seconds: f64) -> Result<Duration, Error> {
 /// Bytes that are read at a time.
 const PIECE: usize = 4 << 10;
 
-/// Pieces under way in one direction: 4 MB, as much as the largest block. While there are more, the cable does not
+/// Pieces under way in one direction: 4 MB, as much as the largest block. While there are more, the proxy does not
 /// read, and the sender waits.
 const MOST_PIECES: usize = 1 << 10;
 
@@ -43,46 +40,8 @@ const LOOK: Duration = Duration::from_millis(50);
 /// A connection is quick until nothing has passed for this long. Nodes hang up if their greeting takes a few seconds.
 const SILENCE: Duration = Duration::from_millis(200);
 
-/// Which links are not as usual.
-#[derive(Clone, Debug, Default)]
-pub struct Wiring {
-    /// Until they are healed.
-    pub cut: BTreeSet<Link>,
-    /// Of links that are slow, or were. Other nodes are connected directly.
-    pub cables: BTreeMap<Link, Arc<Cable>>,
-    /// If the nodes are behind routers.
-    pub homes: Option<Arc<Homes>>,
-}
-
-impl Wiring {
-    /// All links between that many nodes.
-    pub fn links(&self, count: usize) -> Vec<Link> {
-        if self.homes.is_some() { homes::links(count) } else { topology::links(count) }
-    }
-
-    /// The address or identity that the node at the beginning of a link dials; `None` if the other node has never run.
-    pub fn address(&self, nodes: &[NodeState], link: Link) -> Option<String> {
-        match (&self.homes, self.cables.get(&link)) {
-            (Some(homes), _) => homes.address(link.to),
-            (None, Some(cable)) => Some(cable.address().to_string()),
-            (None, None) => Some(nodes.get(link.to)?.addresses?.listen.to_string()),
-        }
-    }
-
-    /// Returns whether the link was slow.
-    pub(super) fn make_quick(&self, link: Link) -> bool {
-        let slow = self.cables.get(&link).filter(|cable| !cable.delay().is_zero());
-        slow.inspect(|cable| cable.set_delay(Duration::ZERO)).is_some()
-    }
-
-    /// The links that are slow, each with its delay.
-    pub fn slow(&self) -> BTreeMap<Link, Duration> {
-        self.cables.iter().map(|(link, cable)| (*link, cable.delay())).filter(|(_, delay)| !delay.is_zero()).collect()
-    }
-}
-
 #[derive(Debug)]
-pub struct Cable {
+pub struct DelayProxy {
     address: SocketAddr,
     ends: Mutex<Ends>,
     connections: Mutex<Vec<Weak<Greeting>>>,
@@ -95,21 +54,24 @@ struct Ends {
     delay: Duration,
 }
 
-impl Cable {
+impl DelayProxy {
     /// Accepts connections until the process ends.
-    pub fn lay() -> io::Result<Arc<Cable>> {
+    pub fn open() -> io::Result<Arc<DelayProxy>> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let ends = Ends { to: None, delay: Duration::ZERO };
-        let cable =
-            Arc::new(Cable { address: listener.local_addr()?, ends: Mutex::new(ends), connections: Mutex::default() });
-        let same = Arc::clone(&cable);
-        threads::spawn("cable", move || {
+        let proxy = Arc::new(DelayProxy {
+            address: listener.local_addr()?,
+            ends: Mutex::new(ends),
+            connections: Mutex::default(),
+        });
+        let same = Arc::clone(&proxy);
+        threads::spawn("proxy", move || {
             for near in listener.incoming().flatten() {
                 // If this fails, the node notices that the connection is closed, and dials again.
                 let _ = same.connect(near);
             }
         })?;
-        Ok(cable)
+        Ok(proxy)
     }
 
     /// The address at which the node that dials finds the other one.
@@ -139,7 +101,7 @@ impl Cable {
         !greetings.is_empty() && greetings.iter().all(|greeting| greeting.is_over())
     }
 
-    fn connect(self: &Arc<Cable>, near: TcpStream) -> io::Result<()> {
+    fn connect(self: &Arc<DelayProxy>, near: TcpStream) -> io::Result<()> {
         let to = lock(&self.ends).to.ok_or(io::ErrorKind::NotConnected)?;
         let far = TcpStream::connect_timeout(&to, CONNECT_LIMIT)?;
         near.set_nodelay(true)?;
@@ -148,11 +110,11 @@ impl Cable {
         lock(&self.connections).push(Arc::downgrade(&greeting));
         for (from, to) in [(near.try_clone()?, far.try_clone()?), (far, near)] {
             let (send, receive) = sync_channel(MOST_PIECES);
-            let (cable, greeting, source) = (Arc::clone(self), Arc::clone(&greeting), from.try_clone()?);
-            threads::spawn("cable-read", move || read(source, &greeting, &send))?;
-            threads::spawn("cable-write", move || {
+            let (proxy, greeting, source) = (Arc::clone(self), Arc::clone(&greeting), from.try_clone()?);
+            threads::spawn("proxy-read", move || read(source, &greeting, &send))?;
+            threads::spawn("proxy-write", move || {
                 // An error means that the receiver is gone.
-                let _ = cable.write(&to, &receive);
+                let _ = proxy.write(&to, &receive);
                 // A closed side closes the other.
                 let _ = (from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both));
             })?;

@@ -1,5 +1,6 @@
 //! The right to use a network's directory, from before the first node starts until the last one has stopped.
 
+use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
@@ -7,7 +8,6 @@ use tally_local::testnet::TRUST_FILE;
 use tally_process::files::{FileLock, open_lock_file};
 use tally_process::threads;
 
-use super::Options;
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{Error, Layout, remove_if_there};
 use crate::network::leftovers::BESIDE_LOCK;
@@ -27,7 +27,6 @@ const TRUST_LIMIT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub struct Claim {
     layout: Layout,
-    pub(super) is_temporary: bool,
     /// The watching thread ends when this is dropped.
     watcher: Option<Sender<()>>,
     _permission: Option<FileLock>,
@@ -35,11 +34,12 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// Checks the directory and locks it. Fails with [`Error::InUse`] if a network runs there.
-    pub fn take(layout: Layout, options: &Options) -> Result<Claim, Error> {
+    /// Checks the directory and locks it. Fails with [`Error::InUse`] if a network runs there. It must be empty if
+    /// the network comes `from` a saved one.
+    pub fn take(layout: Layout, from: Option<&Path>) -> Result<Claim, Error> {
         // Before anything is written or removed there.
         layout.check()?;
-        match options.from {
+        match from {
             Some(_) => saved::refuse_unless_empty(&layout)?,
             None => network::refuse_strangers_beside_wallets(&layout)?,
         }
@@ -53,7 +53,7 @@ impl Claim {
         remove_files_beside_lock(&layout)?;
 
         let permission = layout.is_trusted().then(|| share_permission(&layout)).transpose()?;
-        Ok(Claim { layout, is_temporary: options.is_temporary, watcher: None, _permission: permission, _lock: lock })
+        Ok(Claim { layout, watcher: None, _permission: permission, _lock: lock })
     }
 
     pub fn layout(&self) -> &Layout {

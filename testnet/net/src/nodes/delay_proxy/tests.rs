@@ -3,18 +3,18 @@ use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Cable, SILENCE};
+use super::{DelayProxy, SILENCE};
 
 const DELAY: Duration = Duration::from_millis(300);
 
-/// Both ends of a connection through a new cable.
-fn connected() -> (Arc<Cable>, TcpStream, TcpStream) {
+/// Both ends of a connection through a new proxy.
+fn connected() -> (Arc<DelayProxy>, TcpStream, TcpStream) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
-    let cable = Cable::lay().expect("a free port");
-    cable.lead_to(listener.local_addr().expect("an address"));
-    let near = TcpStream::connect(cable.address()).expect("the cable accepts");
-    let (far, _) = listener.accept().expect("the cable connects");
-    (cable, near, far)
+    let proxy = DelayProxy::open().expect("a free port");
+    proxy.lead_to(listener.local_addr().expect("an address"));
+    let near = TcpStream::connect(proxy.address()).expect("the proxy accepts");
+    let (far, _) = listener.accept().expect("the proxy connects");
+    (proxy, near, far)
 }
 
 fn receive(from: &mut TcpStream, length: usize) -> Vec<u8> {
@@ -25,13 +25,13 @@ fn receive(from: &mut TcpStream, length: usize) -> Vec<u8> {
 
 #[test]
 fn messages_take_the_delay_in_both_directions() {
-    let (cable, mut near, mut far) = connected();
-    cable.set_delay(DELAY);
+    let (proxy, mut near, mut far) = connected();
+    proxy.set_delay(DELAY);
     near.write_all(b"hello").expect("sent");
     assert_eq!(receive(&mut far, 5), b"hello");
-    assert!(!cable.is_in_use(), "nodes greet each other quickly");
+    assert!(!proxy.is_in_use(), "nodes greet each other quickly");
     std::thread::sleep(SILENCE);
-    assert!(cable.is_in_use());
+    assert!(proxy.is_in_use());
     let assert_late = |from: &mut TcpStream, to: &mut TcpStream| {
         let sent = Instant::now();
         from.write_all(b"a block").expect("sent");
@@ -44,7 +44,7 @@ fn messages_take_the_delay_in_both_directions() {
 
 #[test]
 fn a_closed_side_closes_the_other_after_the_last_bytes() {
-    let (_cable, mut near, mut far) = connected();
+    let (_proxy, mut near, mut far) = connected();
     near.write_all(b"goodbye").expect("sent");
     drop(near);
     let mut rest = Vec::new();
@@ -53,8 +53,8 @@ fn a_closed_side_closes_the_other_after_the_last_bytes() {
 }
 
 #[test]
-fn more_than_fits_into_the_cable_arrives_in_order() {
-    let (_cable, mut near, mut far) = connected();
+fn more_than_fits_into_the_proxy_arrives_in_order() {
+    let (_proxy, mut near, mut far) = connected();
     let sent: Vec<u8> = (0..20_000_000_u32).map(|number| number.to_le_bytes()[0] ^ number.to_le_bytes()[2]).collect();
     std::thread::scope(|scope| {
         scope.spawn(|| near.write_all(&sent).expect("sent"));

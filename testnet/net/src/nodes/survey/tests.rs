@@ -2,6 +2,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
 use tally_testnet_core::state::Mining;
+use tally_testnet_core::topology::Link;
 
 use super::Survey;
 use crate::network::{NodeState, State};
@@ -28,7 +29,7 @@ fn survey_with(warnings: &[&str]) -> Survey {
             warnings: vec![(*warning).to_owned()],
         }));
     }
-    Survey::new(processes, health)
+    Survey::new(processes, health, vec![Link { from: 1, to: 0 }])
 }
 
 #[test]

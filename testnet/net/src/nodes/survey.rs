@@ -1,26 +1,25 @@
 //! One look at all nodes, and the state that follows from it.
 
+mod pace;
+
 use std::collections::BTreeMap;
-use std::thread;
 
 use tally_primitives::hash::BlockHash;
 use tally_primitives::parsing::printable::one_line;
 use tally_primitives::pow::Work;
 use tally_primitives::units::Height;
-use tally_process::threads;
 use tally_rpc::chain::{ChainTip, ChainTipStatus};
 use tally_rpc::client::Client;
-use tally_rpc::mining::MiningInfo;
 use tally_rpc::node_file::RefusedBlock;
 use tally_testnet_core::state::{Agreement, INVALIDATED, Mining, NetworkState, NodeStatus, RefusedBranch, Tip};
 use tally_testnet_core::topology::{self, Link};
 
-use super::pace::Pace;
+use super::homes::{self, Traversal};
+use super::links::client;
+use super::observer::{Health, Observer, Reading, connected_links};
 use crate::files::Layout;
 use crate::network::{NodeState, Settings, State};
-use crate::nodes::homes::{self, Traversal};
-use crate::nodes::peers::Connections;
-use crate::nodes::{Health, Watch, client};
+use pace::Pace;
 
 /// How a node's warning begins if every new block would be dated too far ahead of its clock (HDR-06). Warnings are texts
 /// without a code.
@@ -31,6 +30,10 @@ pub struct Survey {
     pub processes: State,
     /// By node; `None` if it does not answer.
     pub health: Vec<Option<Health>>,
+    /// The pairs of nodes that are connected.
+    pub links: Vec<Link>,
+    /// Of the nodes that answer, and encrypt their connections.
+    pub identities: BTreeMap<usize, String>,
     pub state: NetworkState,
     /// How nodes behind routers have reached each other. Empty unless the caller adds [`homes::calls`].
     pub calls: Vec<Traversal>,
@@ -43,15 +46,19 @@ struct Verdict {
 }
 
 impl Survey {
-    pub fn take(layout: &Layout, processes: State, watch: &mut Watch) -> Survey {
-        let health = watch.ask(layout, &processes.nodes);
-        Survey::new(processes, health).with_real_links(layout).with_refusals(layout).with_pace(layout)
+    pub fn take(observer: &mut Observer, processes: State) -> Survey {
+        let readings = observer.read(&processes.nodes);
+        let health = readings.iter().map(|reading| Some(reading.as_ref()?.health.clone())).collect();
+
+        let mut survey = Survey::new(processes, health, connected_links(&readings));
+        survey.add_details(readings);
+        survey.with_refusals(&observer.layout)
     }
 
-    /// Assumes that every link works unless it is cut.
-    pub fn new(processes: State, health: Vec<Option<Health>>) -> Survey {
-        let mut survey = Survey { processes, health, state: NetworkState::default(), calls: Vec::new() };
-        survey.state = survey.state_with(&survey.planned_links());
+    pub fn new(processes: State, health: Vec<Option<Health>>, links: Vec<Link>) -> Survey {
+        let state = NetworkState::default();
+        let mut survey = Survey { processes, health, links, identities: BTreeMap::new(), state, calls: Vec::new() };
+        survey.state = survey.state_with(&survey.links);
         survey
     }
 
@@ -84,45 +91,27 @@ impl Survey {
         matches!(self.state_with(&self.planned_links()).agreement, Agreement::Split { .. })
     }
 
-    /// Asks the nodes for their peers, unless their number fits the state.
-    pub fn with_real_links(mut self, layout: &Layout) -> Survey {
+    /// Adds the identities, the bans, and the pace of miners that work on one chain.
+    fn add_details(&mut self, readings: Vec<Option<Reading>>) {
         let planned = self.planned_links();
-        let fits = |(index, health): (usize, &Health)| {
-            let expected = planned.iter().filter(|link| link.from == index || link.to == index).count();
-            match self.state.agreement {
-                // Wallets and phones are peers too.
-                Agreement::InSync(_) => health.peers as usize >= expected,
-                _ => health.peers as usize == expected,
-            }
-        };
-        if self.answering().all(fits) {
-            return self;
+        let mut miners = Vec::new();
+        for (index, reading) in readings.into_iter().enumerate() {
+            let Some(Reading { identity, ban, mining, .. }) = reading else { continue };
+            let should_have_peers = planned.iter().any(|link| link.from == index || link.to == index);
+
+            self.identities.extend(identity.map(|identity| (index, identity)));
+            self.state.banning.extend(ban.filter(|_| should_have_peers).map(|ban| (index, ban)));
+            miners.push(mining);
         }
 
-        let answering: Vec<usize> = self.answering().map(|(index, _)| index).collect();
-        if let Some(connections) = Connections::ask(layout, &self.processes.nodes, &answering) {
-            self.state = NetworkState { banning: connections.banning(), ..self.state_with(&connections.links()) };
+        if let (Mining::Running { spacing_seconds }, Agreement::InSync(_)) = (self.state.mining, &self.state.agreement)
+        {
+            self.state.pace_ms = Pace::of(&miners).and_then(|pace| pace.unless_near(spacing_seconds));
         }
-        self
-    }
-
-    /// If the nodes mine on one chain, asks for the difficulty and for their hash rates.
-    pub(super) fn with_pace(mut self, layout: &Layout) -> Survey {
-        let Mining::Running { spacing_seconds } = self.state.mining else { return self };
-        let Agreement::InSync(group) = &self.state.agreement else { return self };
-
-        let answers: Option<Vec<MiningInfo>> = thread::scope(|scope| {
-            let clients = group.nodes.iter().filter_map(|index| client(layout, &self.processes.nodes[*index]));
-            let tasks = Vec::from_iter(clients.map(|client| threads::beside(scope, move || client.mining_info())));
-            tasks.into_iter().map(|task| task.join().ok()?.ok()).collect()
-        });
-
-        self.state.pace_ms = answers.and_then(|answers| Pace::of(&answers)?.unless_near(spacing_seconds));
-        self
     }
 
     /// If the nodes disagree, finds out whether some follow a block that others have refused.
-    pub fn with_refusals(mut self, layout: &Layout) -> Survey {
+    fn with_refusals(mut self, layout: &Layout) -> Survey {
         if matches!(self.state.agreement, Agreement::InSync(_) | Agreement::NoAnswer) {
             return self;
         }

@@ -1,0 +1,458 @@
+//! The one thread that owns a running network: its processes, what is [`Desired`] of them, and its files.
+//!
+//! A control changes what is desired. In each [round](Owner::round), the owner looks at the processes, and the pure
+//! function [`reconcile`](reconcile::reconcile) says what to do about the difference. After `kill node-2`, for example:
+//!
+//! 1. [`Desired::kill`] notes that the node should not run.
+//! 2. The next round kills its process, and writes `state.json`. The nodes that dial it are told to stop that.
+//! 3. A later round sees that the process has ended, and the control returns. Nothing starts the node until
+//!    [`Desired::restart`] wants it again. After a crash it would still be desired, and would start by itself.
+//!
+//! The owner also pauses the miners for an attack. The attack only holds `pause.lock`, and each round reads that.
+//!
+//! The owner never waits for a node or a wallet. Its calls to nodes run in the background. Whatever takes longer is a
+//! job of [`testnet`](crate::testnet), which runs in the thread of its caller.
+//!
+//! A module imports only from those above it in this table:
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`claim`] | the right to use the network's directory |
+//! | [`desired`] | what the network should be |
+//! | [`notice`] | what the user learns when a node starts or ends |
+//! | [`observed`] | what the owner knows of the nodes |
+//! | [`reconcile`] | decides what to do next |
+//! | [`status`] | what others learn from the owner |
+//! | [`files`] | what it writes for other programs |
+//! | [`handle`] | how other threads reach it, and take turns |
+//! | [`effects`] | starts, ends and calls the nodes |
+//! | [`surveys`] | has the observer ask the nodes |
+
+mod claim;
+mod desired;
+mod effects;
+mod files;
+mod handle;
+mod notice;
+mod observed;
+mod reconcile;
+mod status;
+mod surveys;
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::time::{Duration, Instant};
+
+use tally_primitives::hash::BlockHash;
+use tally_process::files::is_held;
+use tally_process::system::End;
+use tally_testnet_core::state::Mining;
+use tally_testnet_core::topology::{self, Link, node_name};
+use tally_testnet_core::words::whole;
+
+use crate::files::{Error, Layout, logs, save_json};
+use crate::network::{Addresses, Conditions, NodeState, Person, Settings, State, people, wallets};
+use crate::nodes::{DelayProxy, Homes, Node, Observer, Plan, delay, homes};
+use handle::Request;
+use observed::{Observed, ObservedNode, Report};
+use reconcile::{Effect, reconcile};
+use surveys::Surveys;
+
+pub(crate) use claim::Claim;
+pub use desired::{Desired, DesiredLink, DesiredNode, Route};
+pub(crate) use handle::Handle;
+pub use handle::Turn;
+pub use status::{Event, Status};
+pub use surveys::SURVEY_SOON;
+
+/// How soon an attack gets its pause. Until then, the attacker may lose a lead that the theory counts as a win.
+const ATTACK_PAUSE: Duration = Duration::from_millis(10);
+
+/// Between two rounds while a node starts or ends. A request also begins a round.
+const BUSY_PAUSE: Duration = Duration::from_millis(100);
+
+/// Between two rounds at other times, and between two looks at the people and the logs.
+const IDLE_PAUSE: Duration = Duration::from_millis(500);
+
+/// How far a network has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    /// Not all nodes have addresses yet, so the wallets cannot learn them.
+    Starting,
+    Connecting,
+    Running,
+    /// No file is written any more, except the settings.
+    Stopping,
+    /// The owner's thread ends.
+    Ended,
+}
+
+pub(crate) struct Owner {
+    pub desired: Desired,
+    observed: Observed,
+    pub stage: Stage,
+    nodes: Vec<Node>,
+    proxies: BTreeMap<Link, Arc<DelayProxy>>,
+    homes: Option<Homes>,
+
+    layout: Layout,
+    settings: Settings,
+    spacing_seconds: u32,
+    people: Vec<Person>,
+    /// Until the stop. It is dropped after the nodes.
+    claim: Option<Claim>,
+
+    pub handle: Handle,
+    /// The jobs that work with a path or wait for it. The first one works.
+    turns: BTreeMap<PathBuf, VecDeque<Sender<()>>>,
+    surveys: Surveys,
+    watchers: Vec<Sender<Event>>,
+    /// What the watchers and the files know.
+    published: Arc<Status>,
+    /// Whether a file could not be written, and is out of date.
+    has_unwritten_file: bool,
+    housekeeping_at: Instant,
+}
+
+/// What an owner begins with.
+pub(crate) struct Setup {
+    pub claim: Claim,
+    pub settings: Settings,
+    pub plans: Vec<Plan>,
+    /// By node: the addresses of the last `up`, which wallets may still know.
+    pub last_addresses: Vec<Option<Addresses>>,
+    pub homes: Option<Homes>,
+}
+
+impl Owner {
+    /// An owner whose nodes are all down, and the requests for it.
+    pub fn new(setup: Setup, spacing_seconds: u32) -> (Owner, Receiver<Request>) {
+        let Setup { claim, settings, plans, last_addresses, homes } = setup;
+        let layout = claim.layout().clone();
+        let (sender, requests) = channel();
+
+        let count = plans.len();
+        let desired = Desired {
+            nodes: vec![DesiredNode::default(); count],
+            links: planned_links(count, homes.as_ref()),
+            ..Desired::default()
+        };
+        let observe = |index: usize| ObservedNode {
+            next_addresses: last_addresses.get(index).copied().flatten(),
+            ..ObservedNode::default()
+        };
+
+        let owner = Owner {
+            desired,
+            observed: Observed { nodes: (0..count).map(observe).collect() },
+            stage: Stage::Starting,
+            nodes: plans.into_iter().map(|plan| Node::new(&layout, plan)).collect(),
+            proxies: BTreeMap::new(),
+            homes,
+            settings,
+            spacing_seconds,
+            people: Vec::new(),
+            claim: Some(claim),
+            handle: Handle(sender),
+            turns: BTreeMap::new(),
+            surveys: Surveys::new(Observer::new(&layout)),
+            watchers: Vec::new(),
+            published: Arc::default(),
+            has_unwritten_file: false,
+            housekeeping_at: Instant::now(),
+            layout,
+        };
+        (owner, requests)
+    }
+
+    /// The first start of the nodes. Unlike a later one, it is not repeated if it fails.
+    pub fn start_nodes(&mut self) -> Result<(), Error> {
+        let now = Instant::now();
+        for effect in reconcile(&self.desired, &self.observed, now) {
+            if let Effect::Start(node, start) = effect {
+                let pid = self.nodes[node].start(&start)?;
+                self.record(node, Report::Started { pid }, now);
+            }
+        }
+        files::write_state(&self.layout, &self.processes())
+    }
+
+    /// The owner's thread.
+    pub fn run(mut self, requests: &Receiver<Request>) {
+        while self.stage != Stage::Ended {
+            self.round(Instant::now());
+            if let Ok(request) = requests.recv_timeout(self.pause()) {
+                request(&mut self);
+            }
+        }
+    }
+
+    fn round(&mut self, now: Instant) {
+        self.look_at_processes(now);
+        self.desired.is_held_by_attack = is_held(&self.layout.pause_lock());
+
+        self.adjust_proxies();
+        for effect in reconcile(&self.desired, &self.observed, now) {
+            self.carry_out(effect, now);
+        }
+
+        if now >= self.housekeeping_at {
+            self.housekeeping_at = now + IDLE_PAUSE;
+            self.run_housekeeping();
+        }
+        self.publish(now);
+        self.begin_survey_if_due(now);
+    }
+
+    /// The longest time until the next round.
+    fn pause(&self) -> Duration {
+        let is_settled = |node: usize| match self.desired.nodes[node].runs {
+            true => self.observed.is_ready(node),
+            false => self.observed.nodes[node].process.is_none(),
+        };
+        let is_survey_near = self.surveys.due_at <= Instant::now() + SURVEY_SOON;
+
+        if is_held(&self.layout.attack_lock()) {
+            ATTACK_PAUSE
+        } else if is_survey_near || !(0..self.nodes.len()).all(is_settled) {
+            BUSY_PAUSE
+        } else {
+            IDLE_PAUSE
+        }
+    }
+
+    fn record(&mut self, node: usize, report: Report, now: Instant) {
+        if let Some(notice) = self.observed.record(&mut self.desired, node, report, now) {
+            self.tell_watchers(&Event::Notice(notice.said(&node_name(node))));
+        }
+    }
+
+    fn adjust_proxies(&self) {
+        for (link, proxy) in &self.proxies {
+            proxy.set_delay(self.desired.links[link].delay);
+            if let Some(addresses) = self.observed.nodes[link.to].addresses {
+                proxy.lead_to(addresses.listen);
+            }
+        }
+    }
+
+    fn run_housekeeping(&mut self) {
+        if self.desired.halt.is_some() || self.layout.is_gone() {
+            return;
+        }
+
+        logs::rotate(&self.layout.up_log());
+        self.nodes.iter_mut().for_each(Node::rotate_log);
+        self.read_people();
+        if self.has_unwritten_file {
+            self.has_unwritten_file = self.write_files().is_err();
+        }
+    }
+
+    /// `testnet person` may have added somebody. If a file is damaged now, the people stay as they were.
+    fn read_people(&mut self) {
+        if let Ok(people) = people::all(&self.layout, &self.settings) {
+            self.people = people;
+        }
+    }
+}
+
+/// What the owner tells others.
+impl Owner {
+    fn status(&self) -> Status {
+        Status {
+            desired: self.desired.clone(),
+            observed: self.observed.clone(),
+            processes: self.processes(),
+            people: self.people.clone(),
+            proxies: self.proxies.clone(),
+        }
+    }
+
+    fn processes(&self) -> State {
+        let describe = |(index, node): (usize, &ObservedNode)| NodeState {
+            name: node_name(index),
+            pid: node.pid(),
+            addresses: node.addresses,
+        };
+        let own_program = |(index, node): (usize, &DesiredNode)| Some((index, node.own_program.as_ref()?.version));
+
+        State {
+            nodes: self.observed.nodes.iter().enumerate().map(describe).collect(),
+            routers: self.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default(),
+            cut: self.desired.cut_links(),
+            mining: self.mining(),
+            own_programs: self.desired.nodes.iter().enumerate().filter_map(own_program).collect(),
+        }
+    }
+
+    fn mining(&self) -> Mining {
+        let Desired { speed, is_held_by_attack, .. } = self.desired;
+        let accepts_miners =
+            self.nodes.iter().zip(&self.desired.nodes).any(|(node, wanted)| wanted.runs && node.plan.stratum.is_some());
+
+        match self.desired.mines() {
+            // An attack's pause lasts until the last miner has resumed.
+            _ if is_held_by_attack || self.observed.is_any_miner_paused() => Mining::HeldByAttack,
+            true if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },
+            true => Mining::Running { spacing_seconds: self.spacing_seconds },
+            false if accepts_miners => Mining::OnlyStratum,
+            false if speed <= 0.0 => Mining::Paused,
+            false => Mining::NoHashRate,
+        }
+    }
+
+    /// The first event has the present status.
+    pub fn watch(&mut self) -> Receiver<Event> {
+        let (watcher, events) = channel();
+        let _ = watcher.send(Event::Changed(Arc::clone(&self.published)));
+        self.watchers.push(watcher);
+        events
+    }
+
+    fn tell_watchers(&mut self, event: &Event) {
+        self.watchers.retain(|watcher| watcher.send(event.clone()).is_ok());
+    }
+
+    /// Brings the files and the watchers up to date.
+    fn publish(&mut self, now: Instant) {
+        let has_news_for_files = self.processes() != self.published.processes || self.people != self.published.people;
+        if has_news_for_files {
+            self.forget_survey(now);
+
+            // A full disk must not end the network. The housekeeping tries again.
+            if let Err(error) = self.write_files()
+                && !std::mem::replace(&mut self.has_unwritten_file, true)
+            {
+                tracing::warn!("{error}");
+            }
+        }
+
+        if has_news_for_files || self.desired != self.published.desired {
+            self.survey_soon();
+            self.published = Arc::new(self.status());
+            self.tell_watchers(&Event::Changed(Arc::clone(&self.published)));
+        }
+    }
+
+    fn write_files(&self) -> Result<(), Error> {
+        if !matches!(self.stage, Stage::Connecting | Stage::Running) || self.layout.is_gone() {
+            return Ok(());
+        }
+
+        let state = self.processes();
+        files::write_state(&self.layout, &state)?;
+        save_json(&self.layout.ports(), &Vec::from_iter(state.nodes.iter().map(|node| node.addresses)))?;
+
+        // A job may be replacing the wallets.
+        if self.desired.halt.is_some() { Ok(()) } else { wallets::publish(&self.layout, &state, &self.people) }
+    }
+
+    /// Does nothing during a restore, which replaces that file.
+    pub fn write_settings(&self) -> Result<(), Error> {
+        let is_restoring = self.desired.halt == Some(End::Kill) && self.stage != Stage::Stopping;
+        if is_restoring { Ok(()) } else { files::write_settings(&self.layout, &self.desired) }
+    }
+}
+
+/// The changes that need more than [`Desired`].
+impl Owner {
+    /// Call this when all nodes answer for the first time.
+    pub fn begin_connecting(&mut self) -> Result<(), Error> {
+        self.stage = Stage::Connecting;
+        self.write_files()
+    }
+
+    /// Makes the date, the rules, the miners and the links those of a stopped or saved network.
+    pub fn continue_from(&mut self, settings: &Settings, conditions: &Conditions) -> Result<(), Error> {
+        self.desired.ahead_seconds = settings.clock_ahead_seconds;
+        self.desired.speed = conditions.speed;
+
+        let usual_rate = settings.hashrate as f64 / f64::from(settings.nodes);
+        for (index, node) in self.desired.nodes.iter_mut().enumerate() {
+            node.hash_rate = conditions.hashrates.get(index).copied().unwrap_or(usual_rate);
+            node.has_old_rules = settings.old_rules.contains(&index);
+        }
+
+        for (link, setting) in &mut self.desired.links {
+            setting.is_cut = conditions.cut.contains(&(link.from, link.to));
+            setting.delay = Duration::ZERO;
+        }
+        // With another number of nodes, there are other links.
+        for (from, to, seconds) in conditions.slow.iter().copied() {
+            let link = Link { from, to };
+            if self.desired.links.contains_key(&link) && self.homes.is_none() {
+                self.set_delay(link, delay(seconds)?)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the right to the directory, unless a stop has begun before.
+    pub fn begin_stop(&mut self) -> Option<Claim> {
+        self.stage = Stage::Stopping;
+        self.claim.take()
+    }
+
+    /// Call this when a restore has replaced the files, and before the nodes start.
+    pub fn continue_restored(
+        &mut self,
+        settings: &Settings,
+        conditions: &Conditions,
+        genesis: BlockHash,
+    ) -> Result<(), Error> {
+        // A program of the user stays, and gets a checkpoint of the restored chain.
+        for own in self.desired.nodes.iter_mut().filter_map(|node| node.own_program.as_mut()) {
+            own.since = genesis;
+        }
+        let continued = self.continue_from(settings, conditions);
+
+        self.read_people();
+        self.tell_watchers(&Event::Restored(Arc::new(self.status())));
+        continued
+    }
+
+    /// Sets how long messages take over a link. From its first delay on, a link leads through a proxy.
+    pub fn set_delay(&mut self, link: Link, delay: Duration) -> Result<(), Error> {
+        if self.homes.is_some() {
+            return Err(Error::bad("links between routers cannot be slowed: start the network without --routers"));
+        }
+
+        let proxy = match self.proxies.entry(link) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(DelayProxy::open().map_err(Error::system("open a port for a slow link"))?),
+        };
+        let route = Route::Through(proxy.address());
+        self.desired.links.entry(link).and_modify(|setting| *setting = DesiredLink { delay, route, ..*setting });
+        Ok(())
+    }
+
+    /// Moves the network's date forward, and returns how far it is ahead now. A `miner` is not told: its job sets the
+    /// date before each block.
+    ///
+    /// Blocks on demand take hardly any time, but their timestamps must be as far apart as those of usual blocks:
+    /// otherwise the difficulty would double with every forty of them, and time locks would not open.
+    pub fn advance_date(&mut self, seconds: u32, miner: Option<usize>) -> u32 {
+        self.desired.ahead_seconds = self.desired.ahead_seconds.saturating_add(seconds);
+        if let Some(process) = miner.and_then(|miner| self.observed.nodes[miner].process.as_mut()) {
+            process.ahead_seconds.value = self.desired.ahead_seconds;
+        }
+        self.desired.ahead_seconds
+    }
+}
+
+fn planned_links(count: usize, homes: Option<&Homes>) -> BTreeMap<Link, DesiredLink> {
+    let route = |link: Link| match homes {
+        None => Route::Direct,
+        Some(homes) if link.to == 0 => Route::Through(homes.public),
+        Some(_) => Route::Identity,
+    };
+    let links = if homes.is_some() { homes::links(count) } else { topology::links(count) };
+    links.into_iter().map(|link| (link, DesiredLink { route: route(link), ..DesiredLink::default() })).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,298 @@
+//! What the owner knows of the nodes: their processes, and what each was told. It follows from [`Report`]s alone.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use tally_process::system::End;
+use tally_testnet_core::topology::Link;
+
+use super::desired::{Desired, DesiredNode, Rate};
+use super::notice::Notice;
+use crate::network::Addresses;
+use crate::nodes::Ending;
+
+/// The pause before a crashed node is started again. It doubles with each start that fails.
+pub(super) const PAUSE: Duration = Duration::from_millis(500);
+pub(super) const MAX_PAUSE: Duration = Duration::from_secs(10);
+
+/// A node that hangs carries out its waiting calls when it continues, in any order. So a call that got no answer is
+/// repeated until this many in a row were answered.
+const REPEATS: u8 = 5;
+pub(super) const REPEAT_EVERY: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Observed {
+    pub nodes: Vec<ObservedNode>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ObservedNode {
+    pub process: Option<Process>,
+    /// Where it listens, or did last.
+    pub addresses: Option<Addresses>,
+    /// Where it should listen after its next start, because peers and wallets know them. `None` means free ports.
+    pub next_addresses: Option<Addresses>,
+    pub identity: Option<String>,
+    /// Which of the desired restarts was last carried out.
+    pub restarts: u32,
+    /// After a crash, the earliest time for the next start.
+    pub retry_at: Option<Instant>,
+    pub failed_starts: u32,
+    /// How it has last ended by itself, or has failed to start. A restart on request clears it.
+    pub failure: Option<Ending>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Process {
+    pub pid: u32,
+    pub phase: Phase,
+    pub rate: Told<Rate>,
+    pub ahead_seconds: Told<u32>,
+    /// Whether it dials, for each address that it was ever told.
+    pub dials: BTreeMap<String, Told<bool>>,
+    /// The rate before the last pause, and the limit that the miner really had. The user may have set that by RPC.
+    pub before_pause: Option<(Rate, f64)>,
+    /// Since when its links to other nodes are not connected, by those nodes.
+    pub broken_since: BTreeMap<usize, Instant>,
+    /// Whether calls are under way. There is one batch at a time, so they arrive in order.
+    pub is_called: bool,
+    /// Why the last calls got no answer.
+    pub silence: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The process runs, and does not answer yet.
+    Starting,
+    /// It has written its addresses to `node.json`.
+    Ready,
+    /// It was told to end.
+    Ending { how: End, since: Instant },
+}
+
+/// A value that a node was told.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Told<T> {
+    pub value: T,
+    repeats_left: u8,
+    at: Instant,
+}
+
+impl<T: PartialEq> Told<T> {
+    fn new(value: T, now: Instant) -> Told<T> {
+        Told { value, repeats_left: 0, at: now }
+    }
+
+    /// Whether the node must be told this value now.
+    pub fn needs(&self, wanted: &T, now: Instant) -> bool {
+        self.value != *wanted || (self.is_in_doubt() && now >= self.at + REPEAT_EVERY)
+    }
+
+    pub fn is_in_doubt(&self) -> bool {
+        self.repeats_left > 0
+    }
+
+    fn record(&mut self, value: T, is_answered: bool, now: Instant) {
+        let repeats_left = if is_answered { self.repeats_left.saturating_sub(1) } else { REPEATS };
+        *self = Told { value, repeats_left, at: now };
+    }
+}
+
+/// An RPC call to a node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Call {
+    /// Asks for the miner's limit. Infinity means that it has none.
+    AskLimit,
+    /// Sets the miner's `limit`, which carries out the `rate`.
+    SetLimit { limit: f64, rate: Rate },
+    /// Moves the node's date ahead of the machine's clock.
+    SetDate { ahead_seconds: u32 },
+    /// Closes the connection, and makes the node forget the address.
+    Disconnect { address: String },
+    /// The node dials this address now, and again whenever the connection ends.
+    Connect { address: String },
+    /// Dials the node `to` without the pause that failed attempts have built up.
+    Redial { to: usize, address: String },
+}
+
+/// Something that has happened to a node.
+#[derive(Clone, Debug)]
+pub(crate) enum Report {
+    /// The owner has started it as it is desired now.
+    Started { pid: u32 },
+    /// Somebody else has started it in the meantime.
+    Adopted { pid: u32 },
+    /// Not even its process could be started.
+    NotStarted(Ending),
+    /// It answers at these addresses.
+    Ready(Addresses),
+    /// The owner has sent it a signal.
+    ToldToEnd(End),
+    /// Its process is gone.
+    Ended(Ending),
+    /// The owner has begun a batch of calls.
+    Called,
+    /// The `answer` is that to [`Call::AskLimit`], or why there was none at all.
+    Answered { pid: u32, calls: Vec<Call>, answer: Result<Option<f64>, String> },
+}
+
+impl Observed {
+    /// Takes in what has happened to a node, and returns what the user should learn. Two things also change what is
+    /// desired: a node that somebody has stopped stays down, and a program of the user that does not start is dropped.
+    pub fn record(&mut self, desired: &mut Desired, index: usize, report: Report, now: Instant) -> Option<Notice> {
+        let node = &mut self.nodes[index];
+        match report {
+            Report::Started { pid } => {
+                node.begin_start(&desired.nodes[index]);
+                node.process = Some(Process::new(pid, desired.rate(index), desired.ahead_seconds, now));
+            }
+            Report::Adopted { pid } => {
+                node.begin_start(&desired.nodes[index]);
+                node.process = Some(Process::new(pid, Rate { is_paused: false, ..desired.rate(index) }, 0, now));
+                return Some(Notice::Adopted { pid });
+            }
+            Report::NotStarted(ending) => {
+                node.begin_start(&desired.nodes[index]);
+                return Some(node.fail_start(&mut desired.nodes[index], ending, now));
+            }
+            Report::Ready(addresses) => return node.become_ready(addresses),
+            Report::ToldToEnd(how) => node.process.as_mut()?.phase = Phase::Ending { how, since: now },
+            Report::Ended(ending) => return node.end(&mut desired.nodes[index], ending, now),
+            Report::Called => node.process.as_mut()?.is_called = true,
+            Report::Answered { pid, calls, answer } => {
+                node.process.as_mut().filter(|process| process.pid == pid)?.record_answer(calls, answer, now);
+            }
+        }
+        None
+    }
+
+    /// Notes which of the links that should be connected are not.
+    pub fn record_links(&mut self, desired: &Desired, connected: &[Link], now: Instant) {
+        for (link, setting) in &desired.links {
+            let is_broken = !setting.is_cut && self.is_ready(link.to) && !connected.contains(link);
+            let Some(dialler) = &mut self.nodes[link.from].process else { continue };
+
+            if is_broken {
+                dialler.broken_since.entry(link.to).or_insert(now);
+            } else {
+                dialler.broken_since.remove(&link.to);
+            }
+        }
+    }
+
+    pub fn is_any_miner_paused(&self) -> bool {
+        let mut processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
+        processes.any(|process| process.phase == Phase::Ready && process.rate.value.is_paused)
+    }
+
+    /// Whether a node answers, and was not told to end.
+    pub fn is_ready(&self, node: usize) -> bool {
+        self.nodes[node].process.as_ref().is_some_and(|process| process.phase == Phase::Ready)
+    }
+}
+
+impl ObservedNode {
+    pub fn pid(&self) -> Option<u32> {
+        self.process.as_ref().map(|process| process.pid)
+    }
+
+    fn begin_start(&mut self, wanted: &DesiredNode) {
+        self.retry_at = None;
+        if self.restarts != wanted.restarts {
+            self.restarts = wanted.restarts;
+            self.failure = None;
+        }
+    }
+
+    fn become_ready(&mut self, addresses: Addresses) -> Option<Notice> {
+        let process = self.process.as_mut()?;
+        process.phase = Phase::Ready;
+        self.failed_starts = 0;
+        self.next_addresses = Some(addresses);
+
+        let has_run_before = self.addresses.replace(addresses).is_some();
+        Some(Notice::Ready { pid: process.pid, has_run_before })
+    }
+
+    fn end(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Option<Notice> {
+        match self.process.take()?.phase {
+            Phase::Ending { .. } => (!wanted.runs).then_some(Notice::Killed),
+            Phase::Ready if ending.is_clean => {
+                wanted.runs = false;
+                self.failure = Some(ending);
+                Some(Notice::Stopped)
+            }
+            Phase::Ready => Some(self.crash(ending, PAUSE, now)),
+            // These were the ports of the last `up`. Another program may have taken one just now.
+            Phase::Starting if self.addresses.is_none() && self.next_addresses.take().is_some() => None,
+            Phase::Starting => Some(self.fail_start(wanted, ending, now)),
+        }
+    }
+
+    /// The next start takes free ports, because a port may have been the cause. But if a program of the user was, the
+    /// node returns to the usual program, at its usual addresses.
+    fn fail_start(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Notice {
+        let pause = PAUSE.saturating_mul(1 << self.failed_starts.min(10)).min(MAX_PAUSE);
+
+        if !ending.has_lost_port && wanted.own_program.take().is_some() {
+            self.failed_starts = 0;
+            self.next_addresses = self.addresses;
+        } else {
+            self.failed_starts += 1;
+            self.next_addresses = None;
+        }
+        self.crash(ending, pause, now)
+    }
+
+    fn crash(&mut self, ending: Ending, pause: Duration, now: Instant) -> Notice {
+        self.retry_at = Some(now + pause);
+        self.failure = Some(ending.clone());
+        Notice::Crashed { ending, pause }
+    }
+}
+
+impl Process {
+    fn new(pid: u32, rate: Rate, ahead_seconds: u32, now: Instant) -> Process {
+        Process {
+            pid,
+            phase: Phase::Starting,
+            rate: Told::new(rate, now),
+            ahead_seconds: Told::new(ahead_seconds, now),
+            dials: BTreeMap::new(),
+            before_pause: None,
+            broken_since: BTreeMap::new(),
+            is_called: false,
+            silence: None,
+        }
+    }
+
+    fn record_answer(&mut self, calls: Vec<Call>, answer: Result<Option<f64>, String>, now: Instant) {
+        let is_answered = answer.is_ok();
+        if let Ok(Some(limit)) = answer {
+            self.before_pause = Some((self.rate.value, limit));
+        }
+        self.is_called = false;
+        self.silence = answer.err();
+
+        for call in calls {
+            match call {
+                Call::AskLimit => {}
+                Call::SetLimit { rate, .. } => self.rate.record(rate, is_answered, now),
+                // A node's date never moves back.
+                Call::SetDate { ahead_seconds } => {
+                    self.ahead_seconds.record(ahead_seconds.max(self.ahead_seconds.value), is_answered, now);
+                }
+                Call::Disconnect { address } => self.dial(address, now).record(false, is_answered, now),
+                Call::Connect { address } => self.dial(address, now).record(true, is_answered, now),
+                Call::Redial { to, address } => {
+                    self.broken_since.remove(&to);
+                    self.dial(address, now).record(true, is_answered, now);
+                }
+            }
+        }
+    }
+
+    fn dial(&mut self, address: String, now: Instant) -> &mut Told<bool> {
+        self.dials.entry(address).or_insert(Told::new(false, now))
+    }
+}

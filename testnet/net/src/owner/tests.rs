@@ -1,0 +1,384 @@
+//! The owner against small scripts in place of a node. The tests drive its rounds, so none waits for a pause to pass.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::sync::mpsc::Receiver;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use tally_primitives::address::Address;
+use tally_primitives::hash::LockHash;
+use tally_primitives::params::Params;
+use tally_process::system::{End, signal};
+use tally_testnet_core::topology::node_name;
+
+use super::handle::Request;
+use super::observed::{MAX_PAUSE, PAUSE};
+use super::reconcile::STOP_LIMIT;
+use super::{Claim, Event, IDLE_PAUSE, Owner, Setup, Stage};
+use crate::files::{Layout, logs};
+use crate::network::{Settings, State};
+use crate::nodes::{Plan, our_processes};
+
+/// Writes `node.json`, then waits for as long as the tests run. Removes the file when asked to end.
+///
+/// It uses only the shell's own commands, and never forks. A fork has the node's command line for a moment, so the
+/// owner would count or adopt it. It waits in a loop, because `read` would miss a signal that comes just before it.
+const GOOD: &str = r#"
+trap 'exec rm -f "$dir/node.json"' TERM
+echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json"
+while kill -0 $PPID; do :; done
+"#;
+
+/// The start of every script.
+const HEAD: &str = "echo \"$listen\" >> \"$dir/starts\"\necho 'it starts'\n";
+
+/// Runs the script in place of a node.
+const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripted");
+
+struct Fixture {
+    owner: Owner,
+    requests: Receiver<Request>,
+    events: Receiver<Event>,
+    /// How far the owner's clock is ahead.
+    ahead: Duration,
+    layout: Layout,
+    program: PathBuf,
+    _dir: tempfile::TempDir,
+}
+
+impl Fixture {
+    /// Nodes that should run, and have no links: the scripts answer no calls.
+    fn new(script: &str, nodes: u8) -> Fixture {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = Layout::create(Some(dir.path())).unwrap().trusted(true);
+        let claim = Claim::take(layout.clone(), None).unwrap();
+        let program = layout.dir().join("node");
+        symlink(SCRIPTED, &program).unwrap();
+
+        let settings = settings(nodes);
+        let plan = |index| Plan::new(node_name(index), &program.clone().into(), settings.miner.clone());
+        let plans = (0..nodes.into()).map(plan).collect();
+        let (mut owner, requests) =
+            Owner::new(Setup { claim, settings, plans, last_addresses: Vec::new(), homes: None }, 1);
+        owner.desired.links.clear();
+        owner.desired.nodes.iter_mut().for_each(|node| node.runs = true);
+
+        let events = owner.watch();
+        let fixture = Fixture { owner, requests, events, ahead: Duration::ZERO, layout, program, _dir: dir };
+        fixture.set_script(script);
+        fixture
+    }
+
+    /// Returns when all nodes are ready.
+    fn start(script: &str, nodes: u8) -> Fixture {
+        let mut fixture = Fixture::new(script, nodes);
+        fixture.owner.start_nodes().unwrap();
+        for _ in 0..nodes {
+            let notice = fixture.next_notice(Duration::ZERO);
+            assert!(notice.contains(" runs (pid "), "{notice}");
+        }
+        fixture
+    }
+
+    fn set_script(&self, script: &str) {
+        // Nodes that run go on reading the old file.
+        let fresh = self.layout.dir().join("script.new");
+        fs::write(&fresh, format!("{HEAD}{script}")).unwrap();
+        fs::rename(&fresh, self.layout.dir().join("script")).unwrap();
+    }
+
+    /// The `--listen` of every start.
+    fn starts(&self, node: &str) -> Vec<String> {
+        let text = fs::read_to_string(self.layout.node_dir(node).join("starts")).unwrap_or_default();
+        text.lines().map(str::to_owned).collect()
+    }
+
+    fn pid(&self, node: usize) -> Option<u32> {
+        self.owner.observed.nodes[node].pid()
+    }
+
+    /// Moves the clock forward, and makes one round.
+    fn round(&mut self, later: Duration) {
+        self.ahead += later;
+        self.owner.round(Instant::now() + self.ahead);
+    }
+
+    /// Moves the clock forward, and makes rounds until there is an answer.
+    fn rounds_until<T>(&mut self, later: Duration, look: impl Fn(&Fixture) -> Option<T>) -> T {
+        let end = Instant::now() + Duration::from_secs(30);
+        self.round(later);
+        loop {
+            if let Some(seen) = look(self) {
+                return seen;
+            }
+            assert!(Instant::now() < end, "nothing happens");
+            thread::yield_now();
+            self.round(Duration::ZERO);
+        }
+    }
+
+    fn notice(&self) -> Option<String> {
+        self.events.try_iter().find_map(|event| match event {
+            Event::Notice(said) => Some(said.to_string()),
+            _ => None,
+        })
+    }
+
+    fn next_notice(&mut self, later: Duration) -> String {
+        self.rounds_until(later, Fixture::notice)
+    }
+
+    #[track_caller]
+    fn expect_notice(&mut self, later: Duration, start: &str) {
+        let notice = self.next_notice(later);
+        assert!(notice.starts_with(start), "{notice}");
+    }
+
+    #[track_caller]
+    fn assert_stays_down(&mut self) {
+        self.round(MAX_PAUSE);
+        assert_eq!(self.pid(0), None);
+        assert_eq!(self.notice(), None);
+    }
+
+    fn crash(&mut self) {
+        assert!(signal(self.pid(0).unwrap(), End::Kill));
+        let notice = self.next_notice(Duration::ZERO);
+        assert!(notice.starts_with("node-1 was killed (signal 9); it starts again in 0.5 s\n"), "{notice}");
+        assert!(notice.ends_with("its log: it starts"), "{notice}");
+    }
+
+    fn halt(&mut self, later: Duration) {
+        self.owner.desired.halt = Some(End::Ask);
+        self.round(Duration::ZERO);
+        self.rounds_until(later, |fixture| {
+            fixture.owner.observed.nodes.iter().all(|node| node.pid().is_none()).then_some(())
+        });
+    }
+}
+
+fn settings(nodes: u8) -> Settings {
+    let address = |byte| Address::new(Params::devnet().address_prefix, LockHash::from_bytes([byte; 32]));
+    Settings {
+        nodes,
+        hashrate: 0,
+        made_for_hashrate: 1,
+        clock_ahead_seconds: 0,
+        old_rules: BTreeSet::new(),
+        index_engine: None,
+        alice: address(1),
+        bob: address(2),
+        miner: address(3),
+    }
+}
+
+#[test]
+fn nodes_start_and_stop_without_a_trace() {
+    let mut fixture = Fixture::start(GOOD, 3);
+    assert_eq!(our_processes(&fixture.layout).len(), 3);
+
+    let state = fixture.owner.processes();
+    assert_eq!(state.nodes[2].name, "node-3");
+    assert_eq!(state.nodes[2].addresses.unwrap().listen.port(), 4242);
+
+    fixture.halt(Duration::ZERO);
+    assert!(our_processes(&fixture.layout).is_empty());
+    assert!(!fixture.layout.node_file("node-1").exists());
+    fixture.assert_stays_down();
+}
+
+#[test]
+fn dropping_the_owner_stops_all_nodes() {
+    let Fixture { owner, layout, _dir, .. } = Fixture::start(GOOD, 2);
+    drop(owner);
+    assert!(our_processes(&layout).is_empty());
+}
+
+#[test]
+fn a_crashed_node_restarts_at_its_old_address() {
+    let mut fixture = Fixture::start(GOOD, 2);
+    for round in 1..=3 {
+        let old = fixture.pid(0);
+        fixture.crash();
+        assert_eq!(fixture.pid(0), None);
+
+        fixture.expect_notice(PAUSE, "node-1 runs again");
+        assert_ne!(fixture.pid(0), old);
+        assert_eq!(fixture.starts("node-1").len(), 1 + round);
+    }
+    assert_eq!(fixture.starts("node-1"), ["127.0.0.1:0", "127.0.0.1:4242", "127.0.0.1:4242", "127.0.0.1:4242"]);
+    assert_eq!(fixture.starts("node-2").len(), 1);
+}
+
+#[test]
+fn a_stopped_node_stays_down_until_restarted() {
+    let mut fixture = Fixture::start(GOOD, 1);
+    assert!(signal(fixture.pid(0).unwrap(), End::Ask));
+    fixture.expect_notice(Duration::ZERO, "node-1 was stopped");
+    fixture.assert_stays_down();
+
+    fixture.owner.desired.restart(0);
+    fixture.expect_notice(Duration::ZERO, "node-1 runs again");
+}
+
+#[test]
+fn a_node_killed_by_a_control_stays_down() {
+    let mut fixture = Fixture::new(GOOD, 1);
+    fixture.owner.start_nodes().unwrap();
+
+    // Right after its start, and when it is ready.
+    for _ in 0..2 {
+        assert!(fixture.owner.desired.kill(0));
+        while !fixture.next_notice(Duration::ZERO).starts_with("node-1 was killed and stays down") {}
+        assert!(!fixture.layout.node_file("node-1").exists());
+        assert!(!fixture.owner.desired.kill(0), "it is down already");
+        fixture.assert_stays_down();
+
+        fixture.owner.desired.restart(0);
+        fixture.expect_notice(Duration::ZERO, "node-1 runs");
+        assert!(fixture.owner.observed.is_ready(0));
+    }
+}
+
+#[test]
+fn a_restart_on_request_is_not_a_crash() {
+    let mut fixture = Fixture::start(GOOD, 1);
+    let old = fixture.pid(0);
+
+    fixture.owner.desired.restart(0);
+    fixture.expect_notice(Duration::ZERO, "node-1 runs again");
+    assert_ne!(fixture.pid(0), old);
+}
+
+#[test]
+fn failed_starts_pause_longer_and_change_the_port() {
+    let mut fixture = Fixture::start(GOOD, 1);
+    fixture.set_script("echo 'error: port 4242 is in use'; exit 1");
+    fixture.crash();
+
+    for seconds in ["0.5", "1", "2", "4", "8", "10"] {
+        let notice = fixture.next_notice(MAX_PAUSE);
+        assert!(
+            notice.starts_with(&format!("node-1 ended with exit code 1; it starts again in {seconds} s\n")),
+            "{notice}"
+        );
+        assert!(notice.ends_with("its log: error: port 4242 is in use"), "{notice}");
+    }
+    assert_eq!(fixture.starts("node-1")[1..3], ["127.0.0.1:4242", "127.0.0.1:0"]);
+
+    fs::remove_file(&fixture.program).unwrap();
+    fixture.expect_notice(MAX_PAUSE, "node-1 did not start: cannot start ");
+
+    symlink(SCRIPTED, &fixture.program).unwrap();
+    fixture.set_script(GOOD);
+    fixture.expect_notice(MAX_PAUSE, "node-1 runs again");
+}
+
+#[test]
+fn a_manually_started_node_is_adopted() {
+    let mut fixture = Fixture::start(GOOD, 1);
+    fixture.crash();
+
+    let mut manual = Command::new(&fixture.program);
+    manual.args(["run", "--data-dir"]).arg(fixture.layout.node_dir("node-1")).stdout(Stdio::null());
+    let mut manual = manual.spawn().unwrap();
+    // Its command line appears a moment after the start.
+    while our_processes(&fixture.layout).is_empty() {
+        thread::yield_now();
+    }
+
+    fixture.expect_notice(MAX_PAUSE, &format!("node-1 was started by another program (pid {})", manual.id()));
+    fixture.expect_notice(Duration::ZERO, "node-1 runs again");
+    assert_eq!(fixture.pid(0), Some(manual.id()));
+
+    fixture.halt(Duration::ZERO);
+    assert!(manual.wait().unwrap().success());
+}
+
+#[test]
+fn a_node_that_ignores_the_stop_is_killed() {
+    let mut fixture = Fixture::start(&GOOD.replace("exec rm", ":"), 1);
+    fixture.halt(STOP_LIMIT);
+
+    assert!(our_processes(&fixture.layout).is_empty());
+    assert!(!fixture.layout.node_file("node-1").exists());
+}
+
+#[test]
+fn a_node_that_cannot_start_stops_the_whole_start() {
+    let Fixture { mut owner, layout, _dir, .. } = Fixture::new(GOOD, 2);
+    let plan = Plan::new(node_name(1), &PathBuf::from("/nonexistent/node").into(), settings(2).miner);
+    owner.nodes[1] = crate::nodes::Node::new(&layout, plan);
+
+    let error = owner.start_nodes().unwrap_err();
+    assert!(error.to_string().starts_with("cannot start /nonexistent/node: "), "{error}");
+
+    drop(owner);
+    assert!(our_processes(&layout).is_empty(), "the first node was left running");
+}
+
+#[test]
+fn logs_rotate_while_nodes_run() {
+    let mut fixture = Fixture::start(GOOD, 1);
+
+    let paths = [fixture.layout.node_log("node-1"), fixture.layout.up_log()];
+    for path in &paths {
+        fs::File::create(path).and_then(|log| log.set_len(9 << 20)).unwrap();
+    }
+    fixture.round(IDLE_PAUSE);
+
+    for path in paths {
+        let sizes = [logs::old_path(&path), path].map(|file| file.metadata().unwrap().len());
+        assert_eq!(sizes, [9 << 20, 0]);
+    }
+}
+
+#[test]
+fn files_and_watchers_know_a_change_before_its_answer() {
+    let Fixture { mut owner, requests, layout, _dir, .. } = Fixture::start(GOOD, 1);
+    owner.begin_connecting().unwrap();
+    let handle = owner.handle.clone();
+    let thread = thread::spawn(move || owner.run(&requests));
+
+    let events = handle.call(Owner::watch);
+    let first = events.try_recv();
+    assert!(matches!(first, Ok(Event::Changed(status)) if status.people.len() == 3), "it begins with the status");
+
+    handle.change(|desired| {
+        desired.nodes[0].hash_rate = 1.0;
+        desired.speed = 0.5;
+        desired.kill(0)
+    });
+    let mining = tally_testnet_core::state::Mining::NoHashRate;
+    assert_eq!(State::of_running(&layout).unwrap().mining, mining);
+    assert!(matches!(events.try_recv(), Ok(Event::Changed(status)) if status.processes.mining == mining));
+
+    handle.send(|owner| owner.stage = Stage::Ended);
+    thread.join().unwrap();
+}
+
+#[test]
+fn jobs_with_one_path_take_turns() {
+    let Fixture { owner, requests, _dir, .. } = Fixture::new(GOOD, 0);
+    let handle = owner.handle.clone();
+    let thread = thread::spawn(move || owner.run(&requests));
+    let queue_length = || handle.call(|owner| owner.turns[&PathBuf::from("alice")].len());
+
+    let first = handle.turn("alice".into());
+    let _another_wallet = handle.turn("bob".into());
+    thread::scope(|scope| {
+        let second = scope.spawn(|| drop(handle.turn("alice".into())));
+        while queue_length() < 2 {}
+        assert!(!second.is_finished());
+
+        drop(first);
+    });
+    assert_eq!(queue_length(), 0);
+
+    handle.send(|owner| owner.stage = Stage::Ended);
+    thread.join().unwrap();
+}

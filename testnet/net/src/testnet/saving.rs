@@ -1,0 +1,151 @@
+//! Saves a running network, and takes it back to a saved one. Both jobs halt all nodes, work with their files, and let
+//! them start again at the same addresses. A node that somebody kills in the meantime stays down.
+
+use tally_primitives::hash::BlockHash;
+use tally_primitives::parsing::printable::one_line;
+use tally_testnet_core::topology::node_name;
+
+use super::{NodeControl, Testnet};
+use crate::files::Error;
+use crate::network::saved::restore::{Decided, Plan, Reply, Request};
+use crate::network::saved::{self, replacement};
+use crate::network::{Conditions, Settings, rules};
+use crate::nodes::Observer;
+use crate::owner::Turn;
+
+/// Saves the network as [`Layout::saved`](crate::files::Layout::saved). Returns when the nodes answer again.
+pub fn save(net: &Testnet) -> Result<(), Error> {
+    let _turn = take_directory(net)?;
+    saved::check_saveable(&net.layout)?;
+    net.keep_date_of_nodes()?;
+
+    net.halt_nodes(|| false);
+    let saved = saved::save(&net.layout, &net.status().conditions(), &net.layout.saved(), &|| require_running(net));
+
+    require_running(net)?;
+    net.owner.change(|desired| desired.halt = None);
+    wait_for_all_nodes(net).and(saved)
+}
+
+/// What comes of a request to restore.
+pub enum Decision<'a> {
+    /// Nothing has changed, because the user must agree first.
+    Question(Reply),
+    Decided(Box<Restore<'a>>),
+}
+
+/// A restore that is decided: if this process is killed now, the next `up` completes it. The old nodes still run.
+pub struct Restore<'a> {
+    net: &'a Testnet,
+    decided: Decided,
+    settings: Settings,
+    conditions: Conditions,
+    genesis: BlockHash,
+    _turn: Turn,
+}
+
+impl<'a> Restore<'a> {
+    pub fn decide(net: &'a Testnet, request: &Request) -> Result<Decision<'a>, Error> {
+        let turn = take_directory(net)?;
+        net.layout.check()?;
+        refuse_foreign_node(net)?;
+
+        let plan = Plan::new(&net.layout, &net.programs.wallet, request.id)?;
+        let params = rules::load(&plan.saved)?;
+        if params.spacing_seconds != net.spacing_seconds {
+            let error = Error::other("the saved network has another spacing than the running one");
+            return Err(error.with_hint("stop the network with `testnet down`, and restore it then"));
+        }
+        if let Some(question) = plan.question(request) {
+            return Ok(Decision::Question(question));
+        }
+
+        // The saved hash rates count, unless this network was started with another `--hashrate`.
+        let mut conditions = plan.conditions.clone();
+        if conditions.hashrates.is_empty() || Settings::of_existing(&plan.saved)?.hashrate != net.settings.hashrate {
+            conditions.hashrates.clear();
+            conditions.speed = net.usual_speed;
+        }
+
+        // The options of this `up` stay in force.
+        let settings = plan.change_settings(|saved| {
+            saved.nodes = net.settings.nodes;
+            saved.hashrate = net.settings.hashrate;
+            saved.index_engine = net.settings.index_engine;
+        })?;
+
+        let genesis = params.genesis_hash();
+        let restore = Restore { net, decided: plan.commit()?, settings, conditions, genesis, _turn: turn };
+        Ok(Decision::Decided(Box::new(restore)))
+    }
+
+    /// Returns when the nodes are linked again. Watchers receive [`Event::Restored`](crate::owner::Event::Restored).
+    pub fn finish(self) -> Result<Reply, Error> {
+        let Restore { net, decided, settings, conditions, genesis, _turn } = self;
+
+        // The nodes need not save what is deleted next. Those that were down run again afterwards.
+        net.halt_nodes(|| true);
+        net.owner.change(|desired| desired.nodes.iter_mut().for_each(|node| node.runs = true));
+
+        let replaced = replace_files(net);
+        let can_start = |index| replaced.is_ok() && NodeControl::new(net, index).check_settings().is_ok();
+        let can_start = Vec::from_iter((0..net.settings.nodes.into()).map(can_start));
+        let is_replaced = replaced.is_ok();
+
+        let continued = net.owner.call(move |owner| {
+            owner.desired.halt = None;
+            for (node, can_start) in owner.desired.nodes.iter_mut().zip(can_start) {
+                node.runs &= can_start;
+            }
+            if is_replaced { owner.continue_restored(&settings, &conditions, genesis) } else { Ok(()) }
+        });
+        replaced.and(continued)?;
+        let restored = decided.unlock_wallets();
+
+        wait_for_all_nodes(net)?;
+        net.relay().wait_for_neighbours();
+        replacement::forget(&net.layout)?;
+        Ok(Reply::Restored(restored))
+    }
+}
+
+/// Waits for an earlier save or restore. Fails if a node that runs could not start again.
+fn take_directory(net: &Testnet) -> Result<Turn, Error> {
+    let turn = net.owner.turn(net.layout.dir().to_owned());
+    require_running(net)?;
+
+    let nodes = (0..net.settings.nodes.into()).map(|index| NodeControl::new(net, index));
+    nodes.filter(|node| node.desired().runs).try_for_each(|node| node.check_settings())?;
+    Ok(turn)
+}
+
+fn require_running(net: &Testnet) -> Result<(), Error> {
+    if net.is_stopping() { Err(net.layout.not_running()) } else { Ok(()) }
+}
+
+fn wait_for_all_nodes(net: &Testnet) -> Result<(), Error> {
+    (0..net.settings.nodes.into()).try_for_each(|index| NodeControl::new(net, index).wait_until_ready().map(drop))
+}
+
+fn refuse_foreign_node(net: &Testnet) -> Result<(), Error> {
+    let foreign = Observer::new(&net.layout).find_foreign_node(&net.status().processes.nodes);
+    let Some(foreign) = foreign else { return Ok(()) };
+
+    let error = Error::other(format!(
+        "a foreign node at {} is connected to {}, and would bring the old chain back",
+        one_line(&foreign.address),
+        node_name(foreign.peer_of)
+    ));
+    Err(error.with_hint("stop that node, and start it with a new data directory after the restore"))
+}
+
+fn replace_files(net: &Testnet) -> Result<(), Error> {
+    net.layout.require_in_place()?;
+    if net.is_stopping() {
+        return Err(Error::other("the network stops; its next start completes the restore"));
+    }
+
+    let hint = "the nodes are stopped; after `testnet down`, the next start completes the restore";
+    replacement::finish(&net.layout).map_err(|error| error.with_hint(hint))?;
+    rules::save_old(&net.layout)
+}
