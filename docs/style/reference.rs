@@ -15,7 +15,7 @@ const SHARED_BY: usize = 3;
 
 /// The programs that have kinds of errors, each with the file that declares them.
 const KINDS: [(&str, &str); 2] =
-    [("testnet", "testnet/net/src/files/error/kind.rs"), ("wallet", "wallet/cli/src/kinds.rs")];
+    [("testnet", "testnet/core/src/refusal/kind.rs"), ("wallet", "wallet/cli/src/kinds.rs")];
 
 #[test]
 fn generated_pages_are_current() {
@@ -33,7 +33,7 @@ fn generated_pages_are_current() {
     assert!(stale.is_empty(), "{} must be generated again:\n{WRITE}", stale.join(", "));
 }
 
-/// In `error_kinds!`, each kind is a comment and a line `Name => exit code,`.
+/// Each kind is a comment and a line with its name. Its exit code follows there, or in a later `match`.
 fn kinds_section(program: &str) -> Option<String> {
     let (_, path) = KINDS.iter().find(|(name, _)| *name == program)?;
     let source = fs::read_to_string(workspace::root().join(path)).expect("the file of the kinds exists");
@@ -48,11 +48,17 @@ fn kinds_section(program: &str) -> Option<String> {
     for line in declaration.lines().map(str::trim).take_while(|line| *line != "}") {
         if let Some(comment) = line.strip_prefix("///") {
             meaning += comment;
-        } else if let Some((name, code)) = line.trim_end_matches(',').split_once(" => ") {
+        } else if let Some(kind) = line.strip_suffix(',') {
+            let (name, code) = kind.split_once(" => ").unwrap_or_else(|| (kind, exit_code_in(&source, kind)));
             section += &format!("| `{}` | {code} |{} |\n", snake_case(name), mem::take(&mut meaning));
         }
     }
     Some(section)
+}
+
+fn exit_code_in<'a>(source: &'a str, kind: &str) -> &'a str {
+    let arm = source.lines().find(|line| line.contains(&format!("Kind::{kind} ")) && line.contains(" => "));
+    arm.and_then(|arm| arm.trim_end_matches(',').rsplit(' ').next()).expect("each kind has an exit code")
 }
 
 fn snake_case(name: &str) -> String {

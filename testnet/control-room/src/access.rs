@@ -269,7 +269,7 @@ fn agent(layout: &Layout, file: &ControlFile) -> ureq::Agent {
 }
 
 fn unreadable(url: &str, error: &ureq::Error) -> Error {
-    Error::other(format!("cannot read the answer of {url}: {error}"))
+    Error::new(Kind::ProgramFailed, format!("cannot read the answer of {url}: {error}"))
 }
 
 /// Opens a page in the browser that `BROWSER` names, or in the usual one. The page's address contains a token, and

@@ -19,7 +19,7 @@ use tally_testnet_core::attack::{AttackState, formula};
 use tally_testnet_core::refusal::Refusal;
 
 pub fn attack_runs() -> Error {
-    Refusal::plain("refusal.attack-runs").with_hint("hint.wait").with_code(1).into()
+    Refusal::conflict("refusal.attack-runs").with_hint("hint.wait").into()
 }
 
 /// How long an attack may take to stop before it is killed: longer than its node may take. The attack of a
@@ -128,7 +128,7 @@ impl AttackProcess {
         match self.watched() {
             _ if is_free() => Ok(()),
             Some(watched) if watched.is_finished => {
-                Err(Refusal::plain("refusal.attack-open").with_hint("hint.press-enter").with_code(1).into())
+                Err(Refusal::conflict("refusal.attack-open").with_hint("hint.press-enter").into())
             }
             _ => Err(attack_runs()),
         }
@@ -148,7 +148,7 @@ impl AttackProcess {
         }
 
         let stopped = until(STOP_LIMIT, POLL_EVERY, || (!self.must_stop()).then_some(Answer::Attack { pid }));
-        stopped.ok_or_else(|| Refusal::plain("refusal.attack-hangs").with_hint("hint.interrupt").with_code(1).into())
+        stopped.ok_or_else(|| Refusal::conflict("refusal.attack-hangs").with_hint("hint.interrupt").into())
     }
 
     /// Stops the attack only if the control room has started it. Closing a page must not end that of a terminal.
@@ -157,13 +157,13 @@ impl AttackProcess {
             // A page's "End" and the end of its scene both stop the attack.
             if lock(&self.state).stopping {
                 until(STOP_LIMIT + NODE_LIMIT, POLL_EVERY, || (!lock(&self.state).stopping).then_some(()));
-                return Err(Refusal::plain("refusal.attack-over").with_code(1).into());
+                return Err(Refusal::conflict("refusal.attack-over").into());
             }
             if self.watched().is_some_and(|watched| !watched.is_finished) && is_running(layout) {
                 return Err(attack_runs());
             }
             let nothing = if lock(&self.state).over { "refusal.attack-over" } else { "refusal.no-attack" };
-            return Err(Refusal::plain(nothing).with_code(1).into());
+            return Err(Refusal::conflict(nothing).into());
         };
 
         let pid = child.id();

@@ -48,13 +48,13 @@ pub fn bump(net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
             Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.status().obstacles(), ..sent })),
             Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
             Err(error) if error.kind() == Kind::NotEnoughFunds => {
-                Err(Refusal::plain("refusal.bump-money").with_code(error.exit_code()).into())
+                Err(Refusal::plain("refusal.bump-money").with_kind(error.kind()).into())
             }
             // A block may have confirmed it since the check.
             Err(error) => Err(find_refusal(&client, txid).ok().flatten().map_or(error, Error::from)),
         };
     }
-    Err(Refusal::plain("pay.no-node").with_code(Kind::NodeUnreachable.exit_code()).into())
+    Err(Refusal::plain("pay.no-node").with_kind(Kind::NodeUnreachable).into())
 }
 
 /// Names the later payment by its amount too, which is what the page shows first.
@@ -64,7 +64,9 @@ fn refuse_parent(descendant: Txid, amount: Option<Amount>) -> Refusal {
         Some(amount) => format!("{} TALLY, {id}", amount.short()),
         None => id,
     };
-    Refusal::new("refusal.bump-parent", json!({ "payment": payment })).with_hint("hint.bump-child").with_code(1)
+    Refusal::new("refusal.bump-parent", json!({ "payment": payment }))
+        .with_hint("hint.bump-child")
+        .with_kind(Kind::Conflict)
 }
 
 /// Why this transaction cannot be replaced. Fails if the node does not answer.
@@ -77,5 +79,5 @@ fn find_refusal(client: &Client, txid: &Txid) -> Result<Option<Refusal>, ClientE
         Err(ClientError::Rpc(_)) => Refusal::plain("refusal.bump-gone"),
         Err(error) => return Err(error),
     };
-    Ok(Some(refusal.with_code(1)))
+    Ok(Some(refusal.with_kind(Kind::Conflict)))
 }

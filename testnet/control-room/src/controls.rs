@@ -245,7 +245,7 @@ impl Controls {
             return Err(attack_runs());
         }
         if self.class.is_some() {
-            let error = Error::other("a class is open, and its phones would bring the old chain back");
+            let error = Error::new(Kind::Conflict, "a class is open, and its phones would bring the old chain back");
             return Err(error.with_hint("end the class with `testnet down`, and restore the network then"));
         }
 

@@ -184,7 +184,7 @@ impl RushHour {
         }
 
         let refusal = Refusal::new("refusal.crowd-money", json!({ "amount": BUDGET_TALLY }));
-        Err(refusal.with_hint("hint.pay-miner").with_code(Kind::NotEnoughFunds.exit_code()).into())
+        Err(refusal.with_hint("hint.pay-miner").with_kind(Kind::NotEnoughFunds).into())
     }
 
     fn mine(&self, node: &Node, blocks: u32) -> Result<(), Error> {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::saved::restore::{Reply, Request};
 use tally_net::owner::{Desired, DesiredLink};
 use tally_net::testnet::Outcome;
@@ -85,7 +85,10 @@ impl Scene {
     /// Carries out a control of the scene or of the user.
     pub fn run(&self, controls: &Controls, action: &Action, is_of_scene: bool) -> Result<Outcome, Error> {
         if is_of_scene && lock(&self.pages).is_stale {
-            return Err(Error::other("the scene has ended, because the network has gone back to a saved state"));
+            return Err(Error::new(
+                Kind::Conflict,
+                "the scene has ended, because the network has gone back to a saved state",
+            ));
         }
 
         let changes_links =

@@ -546,13 +546,8 @@ async fn carry_out(
     work: impl FnOnce() -> Result<Value, Error> + Send + 'static,
 ) -> Response {
     let Some(turn) = app.queue.turn(priority).await else {
-        let hint = "this one was not carried out; send it again later";
-        return refusal(
-            StatusCode::TOO_MANY_REQUESTS,
-            "too many controls wait for their turn",
-            Some(hint),
-            Kind::InUse,
-        );
+        let hint = Some("this one was not carried out; send it again later");
+        return refusal(StatusCode::TOO_MANY_REQUESTS, "too many controls wait for their turn", hint, Kind::InUse);
     };
     let done = tokio::task::spawn_blocking(move || {
         let _turn = turn;
@@ -561,12 +556,9 @@ async fn carry_out(
     match done.await {
         Ok(Ok(reply)) => Json(reply).into_response(),
         Ok(Err(error)) => {
-            let status = if error.exit_code() == 2 { StatusCode::BAD_REQUEST } else { StatusCode::CONFLICT };
-            let mut answer = match &error {
-                Error::Refusal(refusal) => refusal.to_json(),
-                error => to_json(&error.failure()),
-            };
-            answer["kind"] = json!(error.kind());
+            let status = if error.kind().is_bad_request() { StatusCode::BAD_REQUEST } else { StatusCode::CONFLICT };
+            let answer =
+                if let Error::Refusal(refusal) = &error { refusal.to_json() } else { to_json(&error.failure()) };
             (status, Json(answer)).into_response()
         }
         Err(error) => refusal(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string(), None, Kind::Other),

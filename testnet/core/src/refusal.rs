@@ -1,32 +1,38 @@
 //! Why somebody does not get what they asked for. Real and simulated networks refuse in the same way, and the texts are
 //! in the files of the languages.
 
+mod kind;
+
 use std::fmt::{self, Display, Formatter};
 
 use serde_json::{Value, json};
 
 use crate::languages::LocalizedMessage;
 
-/// The exit code for a request that is wrong as it was written.
-pub const BAD_REQUEST: u8 = 2;
+pub use kind::Kind;
 
-/// A sentence, what the user can do, and the exit code of a command that gets this answer.
+/// A sentence, what the user can do, and the kind for programs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     key: &'static str,
     /// For the sentence and the hint.
     values: Value,
     hint: Option<&'static str>,
-    pub code: u8,
+    pub kind: Kind,
 }
 
 impl Refusal {
     pub fn new(key: &'static str, values: Value) -> Refusal {
-        Refusal { key, values, hint: None, code: BAD_REQUEST }
+        Refusal { key, values, hint: None, kind: Kind::Usage }
     }
 
     pub fn plain(key: &'static str) -> Refusal {
         Refusal::new(key, Value::Null)
+    }
+
+    /// For a request that is right, but does not fit the network as it is.
+    pub fn conflict(key: &'static str) -> Refusal {
+        Refusal::plain(key).with_kind(Kind::Conflict)
     }
 
     /// With the reason of another program or a library, which is only in English.
@@ -48,8 +54,8 @@ impl Refusal {
         Refusal { hint: Some(key), ..self }
     }
 
-    pub fn with_code(self, code: u8) -> Refusal {
-        Refusal { code, ..self }
+    pub fn with_kind(self, kind: Kind) -> Refusal {
+        Refusal { kind, ..self }
     }
 
     pub fn said(&self) -> LocalizedMessage {
@@ -62,7 +68,7 @@ impl Refusal {
 
     /// The answer for pages and programs.
     pub fn to_json(&self) -> Value {
-        let mut answer = json!({ "error": self.to_string(), "error_said": self.said(), "code": self.code });
+        let mut answer = json!({ "error": self.to_string(), "error_said": self.said(), "kind": self.kind, "code": self.kind.exit_code() });
         if let Some(hint) = self.hint() {
             answer["hint"] = json!(hint.to_string());
             answer["hint_said"] = json!(hint);

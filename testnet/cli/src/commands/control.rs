@@ -12,7 +12,6 @@ use tally_process::lines::say;
 use tally_rpc::node_file::REFUSED_FILE;
 use tally_testnet_core::answer::{Answer, Pair};
 use tally_testnet_core::controls::Action;
-use tally_testnet_core::refusal::BAD_REQUEST;
 use tally_testnet_core::state::NetworkState;
 use tally_testnet_core::topology::node_name;
 
@@ -27,8 +26,10 @@ pub fn run(action: &Action, common: &CommonArgs) -> Result<(), Error> {
     let layout = common.dir.open()?;
     layout.require_running()?;
     let answer = requests::ask(&layout, action);
+
+    // The wallet of a payment that was never tried could only warn of the payments of others.
     if let Action::Pay { from, .. } = action
-        && answer.as_ref().err().is_none_or(|error| error.exit_code() != BAD_REQUEST && error.kind() != Kind::InUse)
+        && answer.as_ref().err().is_none_or(|error| !error.kind().is_bad_request() && error.kind() != Kind::InUse)
     {
         let nodes = State::load(&layout).ok().flatten().unwrap_or_default().nodes;
 
@@ -155,7 +156,7 @@ pub fn mine(args: &MineArgs) -> Result<(), Error> {
     if outcome.is_ok() && !args.common.json {
         say(&format!("note: {hint}"));
     }
-    outcome.map_err(|error| if error.exit_code() == BAD_REQUEST { error.with_hint(&hint) } else { error })
+    outcome.map_err(|error| if error.kind().is_bad_request() { error.with_hint(&hint) } else { error })
 }
 
 /// Asks until all blocks are mined. One request mines only as many as it can in a few seconds.

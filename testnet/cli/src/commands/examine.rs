@@ -97,7 +97,7 @@ fn names_missing_file(args: &ExamineArgs) -> bool {
 
 pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     if let (Some(path), true) = (&args.network, args.write_network) {
-        return tally_examiner::write_network(path).map_err(Error::other);
+        return tally_examiner::write_network(path).map_err(|error| Error::new(Kind::Other, error));
     }
     if args.guard {
         return guard::run(&args.program);
@@ -137,7 +137,7 @@ pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     })
     .map_err(|error| match names_missing_file(args) {
         true => Error::new(Kind::FileMissing, error),
-        false => Error::other(error),
+        false => Error::new(Kind::Other, error),
     })?;
     if answers.is_empty() {
         return Err(Error::bad("no question of these stages is about these rules"));
@@ -153,8 +153,8 @@ pub fn run(args: &ExamineArgs) -> Result<(), Error> {
     }
     match mistakes {
         0 => Ok(()),
-        1 => Err(Error::other("1 answer is not right")),
-        _ => Err(Error::other(format!("{mistakes} answers are not right"))),
+        1 => Err(Error::new(Kind::Other, "1 answer is not right")),
+        _ => Err(Error::new(Kind::Other, format!("{mistakes} answers are not right"))),
     }
 }
 

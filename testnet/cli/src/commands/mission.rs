@@ -8,7 +8,7 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tally_control_room::access;
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::terminal::{Colours, print_json, print_line};
 use tally_process::arguments;
 use tally_process::table::Table;
@@ -77,7 +77,7 @@ pub fn run(args: &MissionArgs) -> Result<(), Error> {
         return list(&layout, language, args.common.json);
     };
     if args.wait && mission.is_simulated {
-        return Err(Error::other(language.say("mission.simulated", &Value::Null)));
+        return Err(Error::new(Kind::Conflict, language.say("mission.simulated", &Value::Null)));
     }
     let mut report = Report::new(mission, &progress(&layout)?, language);
     if !args.common.json {

@@ -77,7 +77,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(()) | Err(Error::NobodyReads) => ExitCode::SUCCESS,
         Err(error) => {
             Failure { hint: hint(&error, &arguments), ..error.failure() }.print();
-            ExitCode::from(error.exit_code())
+            ExitCode::from(error.kind().exit_code())
         }
     })
 }

@@ -6,7 +6,7 @@ use serde::Serialize;
 use tally_class::bridge;
 use tally_net::cleanup::{added_wallets, clean_up, delete_added, delete_nodes, take_over};
 use tally_net::files::holder::{Holder, StopRequest};
-use tally_net::files::{self, Error, FIRST_OWNERS, Layout};
+use tally_net::files::{self, Error, FIRST_OWNERS, Kind, Layout};
 use tally_net::network::seed::Seed;
 use tally_net::network::{self, Program, Programs, Settings, Wallet, people, rules};
 use tally_net::terminal::{print_json, print_line};
@@ -101,7 +101,7 @@ fn require_keys_of(seed: Seed, layout: &Layout, program: &Program) -> Result<(),
         let dir = shell::word(layout.dir());
         let hint =
             format!("to start again, copy what you need, and delete the network: `testnet down --delete --dir {dir}`");
-        return Err(Error::other(problem).with_hint(&hint));
+        return Err(Error::new(Kind::Conflict, problem).with_hint(&hint));
     }
     Ok(())
 }
@@ -137,7 +137,8 @@ fn renew_seeded_wallets(seed: Seed, layout: &Layout, program: &Program) -> Resul
 fn refuse_temporary(layout: &Layout) -> Result<(), Error> {
     let options = Holder::load(layout).and_then(|holder| holder.options).unwrap_or_default();
     if options.contains_key("--delete") && layout.is_locked()? {
-        let error = Error::other("this network runs with --delete, so stopping it would also delete its wallets");
+        let error =
+            Error::new(Kind::Conflict, "this network runs with --delete, so stopping it would also delete its wallets");
         return Err(error.with_hint("`testnet save FILE` keeps it, and `testnet down` deletes it"));
     }
     Ok(())

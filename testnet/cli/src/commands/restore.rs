@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_control_room::access;
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopped, unpack};
 use tally_net::network::{self, Programs, Settings};
 use tally_net::nodes::our_processes;
@@ -96,7 +96,8 @@ fn ask_consent(args: &RestoreArgs, people: Vec<String>) -> Result<Vec<String>, E
         return Ok(people);
     }
 
-    let error = Error::other(format!("nothing was restored, because that would delete the wallets of {names}"));
+    let error =
+        Error::new(Kind::Conflict, format!("nothing was restored, because that would delete the wallets of {names}"));
     Err(error.with_hint("they were added after the network was saved; --yes deletes them"))
 }
 

@@ -45,7 +45,7 @@ impl Class {
             Action::Tap { taps } => Ok(self.send(Command::Taps(*taps))),
             Action::Arm { side } => Ok(self.arm(side)),
             Action::Mute { name } => self.mute(name),
-            Action::Crowd { on: true } => Err(Refusal::plain("refusal.crowd-in-class").with_code(1).into()),
+            Action::Crowd { on: true } => Err(Refusal::conflict("refusal.crowd-in-class").into()),
             Action::Coins { amount } => self.give_coins(amount),
             Action::Cheat { forged: false } => self.double_spend(),
             Action::Cheat { forged: true } => self.forge(),

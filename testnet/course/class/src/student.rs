@@ -17,7 +17,7 @@ use clap::Args as ClapArgs;
 use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames;
 use tally_class_core::words::{JoinError, Phone, SeatState, ToPhone, VERSION};
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::terminal::Interrupts;
 use tally_present::human::ShortId;
 use tally_primitives::hash::LockHash;
@@ -166,7 +166,7 @@ impl Student {
     }
 
     fn refused(&self, reason: &str) -> Error {
-        Error::other(format!("cannot join the class at {}: {}", self.address, one_line(reason)))
+        Error::new(Kind::Other, format!("cannot join the class at {}: {}", self.address, one_line(reason)))
     }
 }
 

@@ -21,7 +21,7 @@ use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::topology;
 
 use crate::files::copy::copy_chain;
-use crate::files::{ATTACKER, Error, Layout, PEOPLE};
+use crate::files::{ATTACKER, Error, Kind, Layout, PEOPLE};
 use crate::network::{self, NodeState, Programs, Settings, State};
 use crate::nodes::{Node, Plan, Start, end_ours, links, patient_client, raw_block, require_ended};
 use crate::terminal::Interrupts;
@@ -280,7 +280,8 @@ impl AttackersDir {
     pub(super) fn take(net: &Layout) -> Result<AttackersDir, Error> {
         // All of it is removed at the end.
         if net.attackers_dir().is_symlink() {
-            return Err(Error::other(format!("{} is a link", net.attackers_dir().display())).with_hint("remove it"));
+            return Err(Error::new(Kind::Untrusted, format!("{} is a link", net.attackers_dir().display()))
+                .with_hint("remove it"));
         }
         // The check of the network has included it.
         let layout = Layout::create(Some(&net.attackers_dir()))?.trusted(true);

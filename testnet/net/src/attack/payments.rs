@@ -24,7 +24,7 @@ pub(super) struct Payments {
 impl Payments {
     /// Without a `fee_rate`, the wallet chooses one.
     pub(super) fn sign(wallet: &Wallet<'_>, merchant: &Address, fee_rate: Option<FeeRate>) -> Result<Payments, Error> {
-        let coins = wallet.ask(&["coins", "--json"]).map_err(Error::without_code)?;
+        let coins = wallet.ask(&["coins", "--json"]).map_err(Error::into_program_failure)?;
         let mut options: Vec<String> =
             choose_coins(coins).iter().map(|coin| format!("--coins={}:{}", coin.txid, coin.index)).collect();
         options.extend(fee_rate.map(|rate| format!("--fee-rate={rate}")));
@@ -89,7 +89,7 @@ impl SignedPayment {
         let to = to.to_string();
         let mut arguments = vec!["send", &to, amount, "--again", "--dry-run", "--json"];
         arguments.extend(options.iter().map(String::as_str));
-        let answer: Value = wallet.ask(&arguments).map_err(Error::without_code)?;
+        let answer: Value = wallet.ask(&arguments).map_err(Error::into_program_failure)?;
 
         let hex = answer["hex"].as_str().unwrap_or_default().to_owned();
         let transaction: Transaction = encode::decode_hex(&hex, MAX_ENCODED_SIZE)

@@ -1,7 +1,5 @@
 //! What can go wrong: a line for each error, a hint where the user can do something, and the kind for scripts.
 
-mod kind;
-
 use std::fmt::Display;
 use std::io;
 use std::net::SocketAddr;
@@ -17,7 +15,7 @@ use tally_rpc::client::ClientError;
 use tally_testnet_core::refusal::Refusal;
 use tally_tls::certificate::CertificateError;
 
-pub use kind::Kind;
+pub use tally_testnet_core::refusal::Kind;
 
 /// Every failure of `testnet`. `dir` is the network's directory.
 #[derive(Debug, thiserror::Error)]
@@ -53,13 +51,8 @@ pub enum Error {
     Orphans { dir: PathBuf },
     #[error("the program `{name}` is missing: {} does not exist", path.display())]
     MissingProgram { name: &'static str, path: PathBuf },
-    /// The user's own program for the node with this name.
-    #[error("your program does not start: {reason}")]
-    ProgramFails { name: String, reason: String },
     #[error("cannot start {}: {source}", path.display())]
     Start { path: PathBuf, source: io::Error },
-    #[error(transparent)]
-    Launch(StartError),
     /// The wallet program did not do what we need it for.
     #[error("`{command}`: {reason}")]
     Wallet { command: String, reason: String },
@@ -79,9 +72,6 @@ pub enum Error {
     /// A node refuses a call, or does not answer.
     #[error("{name}: {source}")]
     Node { name: String, source: ClientError },
-    /// A node has not confirmed a change. It is told again until it does.
-    #[error("{name}: {reason}")]
-    Silent { name: String, reason: String },
     #[error("the control room cannot listen on {address}: {source}")]
     Web { address: SocketAddr, source: io::Error },
     #[error("the network in {} was started without its control room", dir.display())]
@@ -113,12 +103,10 @@ pub enum Error {
 
 impl From<StartError> for Error {
     fn from(error: StartError) -> Error {
-        Error::Launch(match error {
-            StartError::Program { program, source } => {
-                StartError::Program { program, source: threads::explain(source) }
-            }
-            other => other,
-        })
+        match error {
+            StartError::Program { program, source } => Error::Start { path: program, source: threads::explain(source) },
+            StartError::File { action, path, source } => Error::File { action, path, source },
+        }
     }
 }
 
@@ -132,10 +120,6 @@ impl Error {
         Error::Refused(Failure::new(kind, message.to_string(), None))
     }
 
-    pub fn other(message: impl Display) -> Error {
-        Error::new(Kind::Other, message)
-    }
-
     pub fn with_hint(self, hint: &str) -> Error {
         Error::Refused(Failure { hint: Some(hint.to_owned()), ..self.failure() })
     }
@@ -145,7 +129,7 @@ impl Error {
     }
 
     pub fn node_down(name: &str) -> Error {
-        Refusal::about("refusal.down", name).with_hint("hint.start").with_code(Kind::NodeUnreachable.exit_code()).into()
+        Refusal::about("refusal.down", name).with_hint("hint.start").with_kind(Kind::NodeUnreachable).into()
     }
 
     /// For `map_err`: an error about a file.
@@ -181,10 +165,10 @@ impl Error {
         Error::Refused(Failure::new(Kind::named(None, exit_code), message, find("hint: ").map(str::to_owned)))
     }
 
-    /// The same error with exit code 1. The wallet's own kinds are for commands that pay.
-    pub(crate) fn without_code(self) -> Error {
+    /// For an error of the wallet that is not the user's fault. The wallet's own kinds are for commands that pay.
+    pub(crate) fn into_program_failure(self) -> Error {
         match self {
-            Error::Refused(failure) => Error::Refused(Failure { kind: Kind::Other, ..failure }),
+            Error::Refused(failure) => Error::Refused(Failure { kind: Kind::ProgramFailed, ..failure }),
             other => other,
         }
     }
@@ -202,13 +186,13 @@ impl Error {
     pub fn kind(&self) -> Kind {
         match self {
             Error::Refused(failure) => failure.kind,
-            Error::Refusal(refusal) => Kind::named(None, Some(refusal.code.into())),
+            Error::Refusal(refusal) => refusal.kind,
             Error::InUse { .. } | Error::Busy { .. } | Error::PortInUse { .. } | Error::UnderAttack { .. } => {
                 Kind::InUse
             }
             Error::Damaged { .. } | Error::NotSaved { .. } | Error::OtherFormat { .. } => Kind::FileDamaged,
             Error::File { .. } => Kind::Io,
-            Error::System { .. } => Kind::System,
+            Error::System { .. } | Error::NoRouters { .. } | Error::Web { .. } => Kind::System,
             Error::Interrupted => Kind::Interrupted,
             Error::Certificate(CertificateError::Unreadable { source, .. })
                 if source.kind() == io::ErrorKind::NotFound =>
@@ -217,15 +201,13 @@ impl Error {
             }
             Error::Certificate(_) => Kind::Usage,
             Error::Node { source: ClientError::Rpc(_), .. } => Kind::NodeRefused,
-            Error::Node { .. } | Error::Silent { .. } => Kind::NodeUnreachable,
+            Error::Node { .. } => Kind::NodeUnreachable,
             Error::NotRunning { .. } => Kind::NotRunning,
             Error::NotInSync { .. } => Kind::NotInSync,
-            _ => Kind::Other,
+            Error::MissingProgram { .. } | Error::Start { .. } | Error::NodeFailed { .. } => Kind::ProgramFailed,
+            Error::Wallet { .. } => Kind::ProgramFailed,
+            _ => Kind::Conflict,
         }
-    }
-
-    pub fn exit_code(&self) -> u8 {
-        self.kind().exit_code()
     }
 
     pub fn hint(&self) -> Option<String> {
@@ -251,9 +233,6 @@ impl Error {
                 "install all programs in one directory, or only `tally`, which contains them all: `tally testnet up`"
                     .to_owned()
             }
-            Error::ProgramFails { name, .. } => format!(
-                "{name} runs the usual program again; name a build of tally or node, or a script that ends with `exec` of one"
-            ),
             Error::PortInUse { .. } => "choose another --base-port, or omit it to use free ports".to_owned(),
             Error::NoRouters { .. } => {
                 "routers need Linux, root, and the programs unshare, ip and nft (util-linux, iproute2, nftables)"

@@ -134,7 +134,7 @@ impl Layout {
         }
         testnet::check(&self.dir).map_err(|untrusted| {
             let is_running = self.watched_lock.is_none() && is_held(&self.lock_file());
-            Error::other(untrusted).with_hint(match is_running {
+            Error::new(Kind::Untrusted, untrusted).with_hint(match is_running {
                 true => "remove it; if you meant it, stop the network and start it with --trust-dir",
                 false => "remove it; if you meant it, add --trust-dir",
             })
@@ -148,7 +148,7 @@ impl Layout {
             return Ok(());
         }
         testnet::check_node_settings(&self.node_dir(node)).map_err(|mistake| {
-            Error::Refused(Failure::new(Kind::Other, format!("{node} cannot start: {mistake}"), mistake.hint))
+            Error::Refused(Failure::new(Kind::FileDamaged, format!("{node} cannot start: {mistake}"), mistake.hint))
         })
     }
 
@@ -169,7 +169,7 @@ impl Layout {
             return Ok(());
         }
         let what = if self.dir.exists() { self.lock_file() } else { self.dir.clone() };
-        Err(Error::other(format!("{} was deleted or moved, so its network stops", what.display())))
+        Err(Error::new(Kind::Io, format!("{} was deleted or moved, so its network stops", what.display())))
     }
 
     pub fn dir(&self) -> &Path {

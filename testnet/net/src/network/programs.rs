@@ -17,7 +17,7 @@ use tally_process::tally::{self, PROGRAMS, TALLY};
 use tally_process::threads;
 
 use crate::files::copy::Version;
-use crate::files::{self, Error};
+use crate::files::{self, Error, Kind};
 use kept::Kept;
 
 /// When Cargo runs a test or an example, it adds the directory of the programs to the library path. On Windows, that is
@@ -145,9 +145,11 @@ impl Programs {
 
         let found = dirs.iter().map(|dir| dir.join(format!("{TALLY}{EXE_SUFFIX}"))).find(|path| path.is_file());
         found.map(|path| Programs::within(&path)).ok_or_else(|| {
-            Error::other(format!("the program `tally` is neither beside {} nor on the PATH", own.display())).with_hint(
-                "install it, or run `cargo build --bin tally` in Tallystick and add target/debug to the PATH",
+            Error::new(
+                Kind::ProgramFailed,
+                format!("the program `tally` is neither beside {} nor on the PATH", own.display()),
             )
+            .with_hint("install it, or run `cargo build --bin tally` in Tallystick and add target/debug to the PATH")
         })
     }
 

@@ -38,7 +38,7 @@ use super::leftovers::DELETING;
 use super::people::{self, parse_name};
 use super::{MAX_DELAY, MAX_RATE, Settings, leftovers, rules, since_epoch, wallets};
 use crate::files::node_files::{self, Handling};
-use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Layout};
+use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Kind, Layout};
 
 /// A [`Head`]. It is the first entry, unless somebody packed the archive again.
 const HEAD: &str = "tallystick-network.json";
@@ -200,7 +200,8 @@ fn refuse_unchecked_chains(layout: &Layout, settings: &Settings) -> Result<(), E
     let Some(name) = names.find(|name| layout.checkpoint(name).exists()) else { return Ok(()) };
 
     let hint = format!("`testnet restart {name}` or the next `testnet up` returns it to the usual program");
-    Err(Error::other(format!("cannot save the chain of {name}, because your program wrote it")).with_hint(&hint))
+    Err(Error::new(Kind::Conflict, format!("cannot save the chain of {name}, because your program wrote it"))
+        .with_hint(&hint))
 }
 
 /// Saves a network whose nodes do not run. `go_on` is asked before each file. The new file is complete, or there is

@@ -44,7 +44,7 @@ fn state_comes_back() {
     assert_eq!(state.nodes[state.index_of("node-2").expect("there")].pid, None);
     let error = state.index_of("node-3").expect_err("not there");
     assert_eq!(error.to_string(), "there is no node \"node-3\"; there are node-1, node-2");
-    assert_eq!(error.exit_code(), 2);
+    assert_eq!(error.kind().exit_code(), 2);
 }
 
 #[test]
@@ -56,6 +56,6 @@ fn damaged_state_is_said_once_and_clearly() {
         assert!(matches!(error, Error::Damaged { .. }), "{error}");
         assert!(error.to_string().contains("state.json is damaged: "), "{error}");
         assert!(error.hint().expect("a hint").contains("testnet down --dir"), "{error}");
-        assert_eq!(error.exit_code(), 1);
+        assert_eq!(error.kind().exit_code(), 1);
     }
 }

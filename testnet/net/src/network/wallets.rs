@@ -125,7 +125,7 @@ impl<'a> Wallet<'a> {
             Some(seed) => self.restore(&seed.words(self.person)?),
             None => self.ask(&["create", "--no-passphrase", "--json"]).map(|WithAddress { address }| address),
         };
-        created.map_err(Error::without_code)
+        created.map_err(Error::into_program_failure)
     }
 
     /// Makes a wallet from a recovery phrase, without asking a node. Returns its first address.
@@ -265,7 +265,7 @@ impl<'a> Wallet<'a> {
         Err(match error.kind() {
             Kind::PassphraseNeeded => self.explain_passphrase(),
             // The testnet has named that file, not the user.
-            Kind::FileMissing => error.without_code(),
+            Kind::FileMissing => error.into_program_failure(),
             _ => error,
         })
     }

@@ -167,14 +167,15 @@ impl Node {
         };
 
         self.process = None;
-        if std::mem::take(&mut self.is_told_to_end) && !self.layout.is_gone() {
+        let is_told_to_end = std::mem::take(&mut self.is_told_to_end);
+        if is_told_to_end && !self.layout.is_gone() {
             remove_traces(&self.layout, name);
         }
         Some(Ending {
             is_clean: status.is_some_and(|status| status.success()),
             how: status.map_or_else(|| "ended".to_owned(), describe),
             last_log_lines: files::last_lines(&self.layout.node_log(name), self.log_start, LOG_LINES),
-            has_lost_port: self.start.addresses.is_some_and(|addresses| addresses.is_any_in_use()),
+            has_lost_port: !is_told_to_end && self.start.addresses.is_some_and(|addresses| addresses.is_any_in_use()),
         })
     }
 

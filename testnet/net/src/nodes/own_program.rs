@@ -21,7 +21,7 @@ use tally_process::tally::TALLY;
 use tally_rpc::node_file::{REFUSED_FILE, RefusedBlock};
 
 use crate::files::copy::{Version, copy_chain};
-use crate::files::{self, Error, Layout};
+use crate::files::{self, Error, Kind, Layout};
 use crate::network::{Program, Programs};
 
 /// How long a program may take to print its version. Some systems scan a new program first.
@@ -87,7 +87,10 @@ fn is_tally(file: &Path) -> Result<bool, Error> {
         .is_none()
     {
         super::end_child(&mut child, Duration::ZERO);
-        return Err(Error::other(format!("{} is not a tally or a node: it does not answer --version", file.display())));
+        return Err(Error::new(
+            Kind::ProgramFailed,
+            format!("{} is not a tally or a node: it does not answer --version", file.display()),
+        ));
     }
 
     let mut name = [0; TALLY.len()];

@@ -10,7 +10,7 @@ use tally_rpc::client::Auth;
 use tally_rpc::node_file::NodeFile;
 
 use super::client_with;
-use crate::files::{Error, Layout};
+use crate::files::{Error, Kind, Layout};
 
 /// A killed process is gone within this time, unless it waits for a disk that hangs.
 const KILL_LIMIT: Duration = Duration::from_secs(10);
@@ -70,7 +70,7 @@ pub fn require_ended(layout: &Layout) -> Result<(), Error> {
 
     let names = Vec::from_iter(left.iter().map(|process| format!("{} (pid {})", process.node, process.pid)));
     let pids = Vec::from_iter(left.iter().map(|process| process.pid.to_string()));
-    let error = Error::other(format!("cannot stop {} in {}", names.join(", "), layout.dir().display()));
+    let error = Error::new(Kind::InUse, format!("cannot stop {} in {}", names.join(", "), layout.dir().display()));
     Err(error.with_hint(&format!("another user may have started it: as that user or as root, kill {}", pids.join(" "))))
 }
 

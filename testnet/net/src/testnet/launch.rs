@@ -15,7 +15,7 @@ use tally_testnet_core::topology::node_name;
 use super::Testnet;
 use crate::cleanup::{added_wallets, clean_up, delete, delete_all, undo_first_start};
 use crate::files::copy::Version;
-use crate::files::{Error, Layout, json_in, remove_if_there, save_json};
+use crate::files::{Error, Kind, Layout, json_in, remove_if_there, save_json};
 use crate::network::saved::replacement;
 use crate::network::seed::{self, Seed};
 use crate::network::{
@@ -308,7 +308,7 @@ fn remove_earlier_people(layout: &Layout) -> Result<(), Error> {
     let made_here = added_wallets(layout);
     if !made_here.is_empty() {
         let dir = layout.dir().display();
-        let error = Error::other(format!("--seed: {dir} has the wallets of {}", made_here.join(", ")));
+        let error = Error::new(Kind::Conflict, format!("--seed: {dir} has the wallets of {}", made_here.join(", ")));
         return Err(error.with_hint(&advice_to_delete(layout, "them")));
     }
     people::added(layout)?.iter().try_for_each(|(name, _)| remove_if_there(&people::file_of(layout, name)))

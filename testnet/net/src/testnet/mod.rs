@@ -40,7 +40,7 @@ use tally_testnet_core::topology::node_name;
 
 use crate::cleanup::delete_all;
 use crate::files::holder::{Holder, StopRequest};
-use crate::files::{Error, Layout, TemporaryDir, remove_all, remove_if_there};
+use crate::files::{Error, Kind, Layout, TemporaryDir, remove_all, remove_if_there};
 use crate::network::seed::Seed;
 use crate::network::{Programs, Settings};
 use crate::nodes::links::TIMEOUTS;
@@ -154,7 +154,7 @@ impl Testnet {
             nodes.iter().find_map(|node| {
                 let process = observed.nodes[*node].process.as_ref().filter(|_| observed.is_ready(*node))?;
                 let reason = process.silence.clone().or(process.is_called.then(|| "no answer in time".to_owned()))?;
-                Some(Error::Silent { name: node_name(*node), reason })
+                Some(Error::new(Kind::NodeUnreachable, format!("{}: {reason}", node_name(*node))))
             })
         };
 

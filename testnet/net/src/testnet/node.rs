@@ -12,7 +12,7 @@ use tally_testnet_core::topology::{Link, node_name};
 use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
 use super::relay::Lag;
-use crate::files::Error;
+use crate::files::{Error, Kind};
 use crate::network::{MAX_RATE, NodeState};
 use crate::nodes::links::PATIENT;
 use crate::nodes::{client, patient_client};
@@ -83,7 +83,10 @@ impl<'a> NodeControl<'a> {
     /// Starts a node that is down.
     pub fn start(&self) -> Result<Answer, Error> {
         if self.state().pid.is_some() {
-            return Err(Refusal::about("refusal.runs", &self.name).with_hint("hint.restart").with_code(1).into());
+            return Err(Refusal::about("refusal.runs", &self.name)
+                .with_hint("hint.restart")
+                .with_kind(Kind::Conflict)
+                .into());
         }
         self.net.layout.check()?;
         self.check_settings()?;
@@ -153,7 +156,10 @@ impl<'a> NodeControl<'a> {
             if self.net.is_stopping() || wait.has_stalled(Instant::now(), || Starting::of(&self.net.status())) {
                 let log = self.net.layout.node_log(&self.name).display().to_string();
                 let values = json!({ "name": self.name, "seconds": wait.elapsed().as_secs(), "log": log });
-                return Err(Refusal::new("refusal.not-back", values).with_hint("hint.see-file").with_code(5).into());
+                return Err(Refusal::new("refusal.not-back", values)
+                    .with_hint("hint.see-file")
+                    .with_kind(Kind::NodeUnreachable)
+                    .into());
             }
         };
         if !status.desired.nodes[self.index].runs {

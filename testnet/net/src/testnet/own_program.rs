@@ -14,7 +14,7 @@ use tally_process::files::{NewFile, Readers};
 use tally_testnet_core::answer::Answer;
 
 use super::NodeControl;
-use crate::files::{Error, remove_if_there};
+use crate::files::{Error, Kind, remove_if_there};
 use crate::nodes::own_program::OwnProgram;
 use crate::nodes::{NOT_FOLLOWED, client, raw_block};
 
@@ -49,7 +49,12 @@ impl NodeControl<'_> {
         let dropped = self.import_blocks()?;
         net.relay().wait_for_verdicts();
         if let Some(failure) = failure {
-            return Err(Error::ProgramFails { name: name.clone(), reason: failure.to_string() });
+            let hint = format!(
+                "{name} runs the usual program again; name a build of tally or node, or a script that ends with `exec` of one"
+            );
+            return Err(
+                Error::new(Kind::ProgramFailed, format!("your program does not start: {failure}")).with_hint(&hint)
+            );
         }
 
         let pid = self.state().pid.unwrap_or_default();

@@ -6,7 +6,7 @@ use tally_primitives::parsing::printable::one_line;
 use tally_testnet_core::topology::node_name;
 
 use super::{NodeControl, Testnet};
-use crate::files::Error;
+use crate::files::{Error, Kind};
 use crate::network::saved::restore::{Decided, Plan, Reply, Request};
 use crate::network::saved::{self, replacement};
 use crate::network::{Conditions, Settings, rules};
@@ -53,7 +53,7 @@ impl<'a> Restore<'a> {
         let plan = Plan::new(&net.layout, &net.programs.wallet, request.id)?;
         let params = rules::load(&plan.saved)?;
         if params.spacing_seconds != net.spacing_seconds {
-            let error = Error::other("the saved network has another spacing than the running one");
+            let error = Error::new(Kind::Conflict, "the saved network has another spacing than the running one");
             return Err(error.with_hint("stop the network with `testnet down`, and restore it then"));
         }
         if let Some(question) = plan.question(request) {
@@ -131,18 +131,21 @@ fn refuse_foreign_node(net: &Testnet) -> Result<(), Error> {
     let foreign = Observer::new(&net.layout).find_foreign_node(&net.status().processes.nodes);
     let Some(foreign) = foreign else { return Ok(()) };
 
-    let error = Error::other(format!(
-        "a foreign node at {} is connected to {}, and would bring the old chain back",
-        one_line(&foreign.address),
-        node_name(foreign.peer_of)
-    ));
+    let error = Error::new(
+        Kind::Conflict,
+        format!(
+            "a foreign node at {} is connected to {}, and would bring the old chain back",
+            one_line(&foreign.address),
+            node_name(foreign.peer_of)
+        ),
+    );
     Err(error.with_hint("stop that node, and start it with a new data directory after the restore"))
 }
 
 fn replace_files(net: &Testnet) -> Result<(), Error> {
     net.layout.require_in_place()?;
     if net.is_stopping() {
-        return Err(Error::other("the network stops; its next start completes the restore"));
+        return Err(Error::new(Kind::Interrupted, "the network stops; its next start completes the restore"));
     }
 
     let hint = "the nodes are stopped; after `testnet down`, the next start completes the restore";

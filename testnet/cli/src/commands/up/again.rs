@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tally_control_room::access::{self, ControlFile};
 use tally_net::files::holder::{Holder, StopRequest};
-use tally_net::files::{Error, Layout};
+use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::seed::Seed;
 use tally_net::network::{IndexEngine, rules};
 use tally_net::terminal::{Interrupts, to_json};
@@ -59,7 +59,10 @@ pub(super) fn launch(
 fn accept_running(layout: &Layout, args: &UpArgs, running: &Values) -> Result<(), Error> {
     let wanted = typed_values(args);
     if let Some(difference) = difference(&wanted, running) {
-        let error = Error::other(format!("a network already runs in {}, but {difference}", layout.dir().display()));
+        let error = Error::new(
+            Kind::Conflict,
+            format!("a network already runs in {}, but {difference}", layout.dir().display()),
+        );
         let dir = shell::word(layout.dir());
         let hint = match args.seed.is_some() && wanted.get("--seed") != running.get("--seed") {
             true => format!("choose another --dir, or delete it with its wallets: `testnet down --delete --dir {dir}`"),

@@ -4,7 +4,7 @@ use std::env;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::programs;
 use tally_net::terminal::{print_line, tell_line};
 use tally_process::lines::say;
@@ -39,7 +39,7 @@ pub(super) fn start(args: &UpArgs) -> Result<(), Error> {
 
     let ended = child.wait_with_output().map_err(Error::system("wait for the network"))?;
     if ended.status.success() {
-        return Err(Error::other("the network was stopped before it was ready"));
+        return Err(Error::new(Kind::Interrupted, "the network was stopped before it was ready"));
     }
     Err(Error::said(&ended.stderr, ended.status.code()))
 }

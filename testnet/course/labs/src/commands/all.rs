@@ -7,7 +7,7 @@ use std::time::Instant;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::Value;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::programs;
 use tally_net::terminal::{pass_or_fail, print_json, print_line};
 use tally_process::failure;
@@ -122,7 +122,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Error> {
     } else {
         print_line(&format!("{}: {} of {count} labs in {seconds:.1} s", pass_or_fail(bad == 0), count - bad))?;
     }
-    if bad == 0 { Ok(()) } else { Err(Error::other(format!("{bad} of {count} labs failed"))) }
+    if bad == 0 { Ok(()) } else { Err(Error::new(Kind::Other, format!("{bad} of {count} labs failed"))) }
 }
 
 impl Entry {

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use clap::Args as ClapArgs;
 use serde_json::Value;
 use tally_local::ports::free_address;
-use tally_net::files::{Error, TemporaryDir, last_lines};
+use tally_net::files::{Error, Kind, TemporaryDir, last_lines};
 use tally_net::network::{Program, Programs};
 use tally_process::system::CommandExt;
 use tally_process::threads;
@@ -67,7 +67,8 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Error> {
     let program = Programs::find()?.node;
     if !has_caddy() {
         let hint = "install it: `sudo apt install caddy`, `brew install caddy`, or from caddyserver.com/download";
-        return Err(Error::other("this lab needs the Caddy proxy, but `caddy` is not on the PATH").with_hint(hint));
+        return Err(Error::new(Kind::ProgramFailed, "this lab needs the Caddy proxy, but `caddy` is not on the PATH")
+            .with_hint(hint));
     }
     catch_ctrl_c()?;
     let dir = TemporaryDir::new("balancer", false)?;
@@ -320,7 +321,10 @@ impl Proxy {
     /// An error with the last line of Caddy's log.
     fn failed(&self, what: &'static str, otherwise: &str) -> Error {
         let line = last_lines(&self.dir.join("caddy.log"), 0, 1).pop();
-        Error::other(format!("the lab's proxy Caddy {what}: {}", line.as_deref().unwrap_or(otherwise)))
+        Error::new(
+            Kind::ProgramFailed,
+            format!("the lab's proxy Caddy {what}: {}", line.as_deref().unwrap_or(otherwise)),
+        )
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args as ClapArgs;
 use rayon::iter::{FromParallelIterator, IntoParallelIterator, ParallelIterator};
 use serde_json::{Value, json};
-use tally_net::files::{self, Error};
+use tally_net::files::{self, Error, Kind};
 use tally_net::terminal::{pass_or_fail, print_json, print_line, progress_bar};
 use tally_process::table::Table;
 
@@ -99,7 +99,7 @@ impl OutputArgs {
         let print = || if self.json { print_json(&to_json(report)) } else { print_report(report, notes) };
         self.show(&format!("lab-{}.svg", report.lab), drawing, print)?;
         let failure = format!("lab {}: the measurements do not fit the theory", report.lab);
-        if report.pass() { Ok(()) } else { Err(Error::other(failure)) }
+        if report.pass() { Ok(()) } else { Err(Error::new(Kind::Other, failure)) }
     }
 
     /// Writes a drawing, usually to the file `name`, and prints the results.
@@ -133,7 +133,8 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
         _ => {
             let message =
                 format!("{} exists and is not a plot that `testnet lab` drew; it stays as it is", path.display());
-            Err(Error::other(message).with_hint("name another file with --plot FILE, or draw nothing with --no-plot"))
+            Err(Error::new(Kind::Other, message)
+                .with_hint("name another file with --plot FILE, or draw nothing with --no-plot"))
         }
     }
 }

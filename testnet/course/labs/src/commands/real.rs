@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use tally_local::launch::NodeProcess;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::network::Program;
 use tally_primitives::address::Address;
 use tally_primitives::params::Params;
@@ -154,7 +154,7 @@ pub fn wait(end: Instant, what: &'static str) -> Result<(), Error> {
 
 pub fn node_failed(what: &'static str, reason: &str) -> Error {
     let last = reason.trim().lines().last().unwrap_or_default().to_owned();
-    Error::other(format!("the lab's node {what}: {last}"))
+    Error::new(Kind::ProgramFailed, format!("the lab's node {what}: {last}"))
 }
 
 pub fn refused(error: ClientError) -> Error {

@@ -8,7 +8,7 @@ use std::num::NonZeroU32;
 use clap::Args as ClapArgs;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde::Serialize;
-use tally_net::files::Error;
+use tally_net::files::{Error, Kind};
 use tally_net::terminal::{print_json, print_line, progress_bar};
 use tally_process::lines;
 use tally_sim::play::{Play, Story, Summary};
@@ -41,7 +41,7 @@ pub(super) fn run(args: &WorldsArgs) -> Result<(), Error> {
     if args.json { print_json(&summary) } else { print_summary(&summary) }?;
     match summary.failed {
         0 => Ok(()),
-        failed => Err(Error::other(format!("{failed} of {} worlds failed", summary.worlds))),
+        failed => Err(Error::new(Kind::Other, format!("{failed} of {} worlds failed", summary.worlds))),
     }
 }
 

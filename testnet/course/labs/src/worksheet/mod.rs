@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
-use tally_net::files::{self, Error};
+use tally_net::files::{self, Error, Kind};
 use tally_net::terminal::{print_line, progress_bar};
 use tally_net::web::parse_url;
 use tally_present::human::counted;
@@ -113,5 +113,5 @@ fn refuse_other_file(path: &Path) -> Result<(), Error> {
     let is_ours = content.is_empty() || String::from_utf8_lossy(&content).contains(paper::MARK);
     let message =
         format!("{} exists and is not a worksheet that `testnet worksheet` made; it stays as it is", path.display());
-    if is_ours { Ok(()) } else { Err(Error::other(message).with_hint("name another file")) }
+    if is_ours { Ok(()) } else { Err(Error::new(Kind::Conflict, message).with_hint("name another file")) }
 }

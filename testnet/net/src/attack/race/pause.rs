@@ -14,7 +14,7 @@ use tally_testnet_core::attack::Phase;
 use tally_testnet_core::state::Mining;
 
 use super::{AttackContext, POLL_EVERY, Race};
-use crate::files::{Error, Layout};
+use crate::files::{Error, Kind, Layout};
 use crate::network::State;
 
 /// How long the owner may take to pause or resume. After that the race goes on without it.
@@ -38,7 +38,8 @@ impl Race<'_, '_> {
 
         let path = self.context.layout.pause_lock();
         let lock = FileLock::acquire(|| open_lock_file(&path), OWNER_LIMIT);
-        self.pause_lock = Some(lock.map_err(|error| Error::other(format!("cannot lock {}: {error}", path.display())))?);
+        self.pause_lock =
+            Some(lock.map_err(|error| Error::new(Kind::Io, format!("cannot lock {}: {error}", path.display())))?);
 
         // She follows the merchant's miner. If she waited for a node that hangs, she would mine alone.
         self.are_miners_paused = wait_for_owner(self.context, || self.honest.merchants().is_paused())?;

@@ -19,7 +19,7 @@ use tally_process::system::replace_file;
 
 use super::staging::{CONDITIONS, FILES, NODE_PARTS, NodeParts, OBSOLETE, RESTORING, Staging, UNPACKING, remove_part};
 use super::{Conditions, is_node};
-use crate::files::{self, Error, Layout};
+use crate::files::{self, Error, Kind, Layout};
 
 /// Completes a replacement, if one is decided. No node may run.
 pub fn finish(layout: &Layout) -> Result<(), Error> {
@@ -35,7 +35,8 @@ pub fn finish(layout: &Layout) -> Result<(), Error> {
     let NodeParts { id, mut nodes } = files::load_json(layout, &dir.join(NODE_PARTS))?.unwrap_or_default();
     nodes.retain(|name| is_node(name));
     if let Some(absent) = nodes.iter().map(|node| layout.node_dir(node)).find(|dir| !dir.is_dir()) {
-        let error = Error::other(format!("cannot complete the restore, because {} is missing", absent.display()));
+        let error =
+            Error::new(Kind::Io, format!("cannot complete the restore, because {} is missing", absent.display()));
         return Err(error.with_hint("mount its disk, or delete the network with `testnet down --delete`"));
     }
 

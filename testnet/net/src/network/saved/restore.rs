@@ -17,7 +17,7 @@ use super::staging::{Staging, Unpacked};
 use super::stores::check_stores;
 use super::{Conditions, is_node, replacement, unpack_into};
 use crate::files::node_files::{self, Handling};
-use crate::files::{self, Error, FIRST_OWNERS, Layout};
+use crate::files::{self, Error, FIRST_OWNERS, Kind, Layout};
 use crate::network::{Program, Settings, Wallet, people, rules, wallets};
 
 /// How long a wallet's command may take to finish its change.
@@ -43,7 +43,8 @@ fn require_same_genesis(file: &Path, layout: &Layout, saved: &Layout) -> Result<
     }
 
     let dir = layout.dir().display();
-    let error = Error::other(format!("{} has another genesis block than the network in {dir}", file.display()));
+    let error =
+        Error::new(Kind::Conflict, format!("{} has another genesis block than the network in {dir}", file.display()));
     Err(error.with_hint(&format!("start it on its own: `testnet up --from {} --dir NEW`", shell::word(file))))
 }
 
@@ -118,7 +119,8 @@ impl<'a> Plan<'a> {
 
         let staging = Staging::of(layout, id);
         let conditions = files::load_json(layout, &staging.conditions())?;
-        let conditions = conditions.ok_or_else(|| Error::other("the unpacked files were deleted; try again"))?;
+        let conditions =
+            conditions.ok_or_else(|| Error::new(Kind::Conflict, "the unpacked files were deleted; try again"))?;
         let saved = Layout::open(Some(&staging.files()))?;
 
         let added = people::added(layout)?.into_iter().filter(|(_, added)| added.is_made_here).map(|(name, _)| name);
@@ -150,7 +152,7 @@ impl<'a> Plan<'a> {
             (_, Err(error)) => format!("cannot read the saved keys of {owner}: {error}"),
         };
         let hint = format!("move {} elsewhere, and the saved wallet takes its place", shell::word(own));
-        Err(Error::other(problem).with_hint(&hint))
+        Err(Error::new(Kind::Conflict, problem).with_hint(&hint))
     }
 
     /// The reply to a request that does not allow all that this plan deletes.
@@ -188,7 +190,8 @@ impl<'a> Plan<'a> {
         let path = beside(&wallet, ".lock");
         FileLock::acquire(|| open_lock_file_of(&wallet, &path), WALLET_LIMIT).map_err(|error| match error {
             LockError::Held { .. } => {
-                Error::other(format!("another command is changing the wallet of {owner}")).with_hint("let it end first")
+                Error::new(Kind::InUse, format!("another command is changing the wallet of {owner}"))
+                    .with_hint("let it end first")
             }
             LockError::Open(source) | LockError::Unsupported(source) => Error::file("lock", &path)(source),
         })
@@ -231,7 +234,7 @@ impl<'a> Plan<'a> {
     fn require_free_places(&self, obsolete: &[PathBuf]) -> Result<(), Error> {
         let dir = self.layout.dir();
         let refuse = |path: PathBuf, problem: &str| {
-            let error = Error::other(format!("cannot replace {}, because {problem}", path.display()));
+            let error = Error::new(Kind::Conflict, format!("cannot replace {}, because {problem}", path.display()));
             Err(error.with_hint("nothing was restored, and the network is as it was"))
         };
 

@@ -12,7 +12,7 @@ use super::{
     Conditions, FORMAT, HEAD, append_file, belongs, date, may_be_contract, refuse_to_replace, refuse_unless_empty,
     unpack,
 };
-use crate::files::{Error, Layout};
+use crate::files::{Error, Kind, Layout};
 
 fn head(format: u32) -> String {
     format!(r#"{{"format":{format},"program":"9.9.9","date":1,"cut":[],"hashrates":[],"speed":1.0}}"#)
@@ -270,6 +270,7 @@ fn a_hole_does_not_keep_the_program_busy() {
     // Ctrl-C comes within the file, since there are only two entries.
     archive_with_hole(&file, 1 << 30);
     let calls = Cell::new(0);
-    let go_on = || if calls.replace(calls.get() + 1) < 10 { Ok(()) } else { Err(Error::other("interrupted")) };
+    let go_on =
+        || if calls.replace(calls.get() + 1) < 10 { Ok(()) } else { Err(Error::new(Kind::Interrupted, "interrupted")) };
     assert_eq!(unpack(&file, &layout, go_on).expect_err("interrupted").to_string(), "interrupted");
 }

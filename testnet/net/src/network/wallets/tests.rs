@@ -68,7 +68,7 @@ fn a_missing_passphrase_gets_the_testnets_advice() {
     let locked = refusal("passphrase_needed");
     assert_eq!(locked.to_string(), "the wallet of bob has a passphrase, so the testnet cannot use it");
     assert!(locked.hint().is_some_and(|hint| hint.ends_with("passphrase --remove`")));
-    assert_eq!(locked.exit_code(), 2);
+    assert_eq!(locked.kind().exit_code(), 2);
 
     assert_eq!(refusal("dust").to_string(), "no");
     assert_eq!(refusal("dust").kind(), Kind::Dust);
@@ -105,7 +105,7 @@ fn a_payment_without_an_answer_is_no_failure() {
     let sent = send(r#"echo '{"txid":"ab","answer":"unknown"}'; echo 'error: it may have been sent' >&2; exit 5"#);
     assert!(sent.expect("the wallet sends it again").may_be_sent());
     let refused = send("echo 'error: no node answers' >&2; exit 5").expect_err("nothing was sent");
-    assert_eq!((refused.to_string().as_str(), refused.exit_code()), ("no node answers", 5));
+    assert_eq!((refused.to_string().as_str(), refused.kind().exit_code()), ("no node answers", 5));
 }
 
 #[test]
