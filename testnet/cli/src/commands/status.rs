@@ -11,7 +11,7 @@ use tally_local::testnet::NODE_LOCK_FILE;
 use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Kind, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
-use tally_net::nodes::homes::{Traversal, calls};
+use tally_net::nodes::homes::Traversal;
 use tally_net::nodes::{Health, Observer, Survey, our_processes};
 use tally_net::terminal::{Colours, Size, print_json, print_line};
 use tally_present::human::ShortId;
@@ -147,10 +147,7 @@ pub struct NodeReport {
 impl Report {
     /// Asks the nodes.
     pub fn of_running(layout: &Layout) -> Result<Report, Error> {
-        let state = find_processes(layout)?;
-        let calls = calls(layout, &state);
-        let survey = Survey { calls, ..Survey::take(&mut Observer::new(layout), state) };
-        Ok(Report::new(layout, &survey))
+        Ok(Report::new(layout, &Survey::take(&mut Observer::new(layout), find_processes(layout)?)))
     }
 
     pub fn new(layout: &Layout, survey: &Survey) -> Report {

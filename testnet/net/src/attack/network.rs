@@ -27,16 +27,8 @@ impl AttackNetworkConfig {
         let layout = Layout::create(Some(dir.path()))?;
         network::create(&layout, &programs.wallet, self.params()?, self.size())?;
 
-        let options = Options {
-            dir: Some(dir.path().to_owned()),
-            programs: Some(programs.clone()),
-            is_temporary: !keep,
-            ..Options::default()
-        };
-        let mut net = Testnet::launch(options, interrupts, &mut |_| {})?;
-        net.temporary_dir = Some(dir);
-        net.wait_until_ready(interrupts, &mut |_| {})?;
-        Ok(net)
+        let options = Options { programs: Some(programs.clone()), is_temporary: !keep, ..Options::default() };
+        Testnet::start_in(dir, options, interrupts)
     }
 
     /// Rules as `up` makes them, but every block has the same target, which fits the hash rate of everybody together.

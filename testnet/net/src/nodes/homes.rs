@@ -14,7 +14,7 @@ use tally_rpc::network::ReachedBy;
 use tally_rpc::node_log;
 use tally_testnet_core::topology::{self, Link};
 
-use super::links::client;
+use super::observer::Reading;
 use super::{Plan, Ports};
 use crate::files::{self, Error, Layout};
 use crate::network::{NodeState, State};
@@ -100,34 +100,26 @@ impl fmt::Display for Traversal {
     }
 }
 
-/// Asks the nodes how they have reached each other. Empty for a network without routers.
-pub fn calls(layout: &Layout, state: &State) -> Vec<Traversal> {
-    let ask = |node: &NodeState| {
-        let client = client(layout, node)?;
-        let peers = client.peer_info().ok()?;
-        Some((client.network_info().ok()?.node_id?, peers))
-    };
-    let nodes: Vec<_> =
-        state.nodes.iter().zip(&state.routers).map(|(node, router)| (node, *router, ask(node))).collect();
+/// How the nodes have reached each other. Empty for a network without routers.
+pub(super) fn calls(layout: &Layout, state: &State, readings: &[Option<Reading>]) -> Vec<Traversal> {
     let describe = |link: Link| {
-        let ((from, own_router, own), (to, other_router, other)) = (&nodes[link.from], &nodes[link.to]);
-        let (mut reached_by, mut problem) = (None, None);
-        if let (Some((_, peers)), Some((id, _))) = (own, other) {
-            match peers.iter().find(|peer| peer.node_id.as_ref() == Some(id) && !peer.inbound) {
-                Some(peer) => reached_by = Some(peer.route.reached_by),
-                None => problem = problem_with(layout, from, id),
-            }
-        }
+        let own = readings[link.from].as_ref();
+        let identity = readings[link.to].as_ref().and_then(|other| other.identity.as_ref()).filter(|_| own.is_some());
+        let mut peers = own.iter().flat_map(|own| &own.peers);
+        let peer = identity.and_then(|id| peers.find(|peer| peer.node_id.as_ref() == Some(id) && !peer.inbound));
+
         Traversal {
             link,
-            from: from.name.clone(),
-            to: to.name.clone(),
-            routers: [*own_router, *other_router],
-            reached_by,
-            problem,
+            from: state.nodes[link.from].name.clone(),
+            to: state.nodes[link.to].name.clone(),
+            routers: [state.routers[link.from], state.routers[link.to]],
+            reached_by: peer.map(|peer| peer.route.reached_by),
+            problem: identity
+                .filter(|_| peer.is_none())
+                .and_then(|id| problem_with(layout, &state.nodes[link.from], id)),
         }
     };
-    links(nodes.len()).into_iter().map(describe).collect()
+    links(state.routers.len().min(state.nodes.len())).into_iter().map(describe).collect()
 }
 
 /// The last reason that a node has logged since its start for not reaching this identity.

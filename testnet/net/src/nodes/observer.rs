@@ -45,8 +45,8 @@ pub(super) struct Reading {
     pub identity: Option<String>,
     /// Its operator's ban of the address that all nodes have.
     pub ban: Option<String>,
+    pub peers: Vec<PeerInfo>,
     port: u16,
-    peers: Vec<PeerInfo>,
 }
 
 /// A node that is connected to the network, but is not one of its own.

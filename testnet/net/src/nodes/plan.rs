@@ -21,6 +21,8 @@ pub struct Plan {
     pub program: Program,
     /// Fixed ports instead of free ones.
     pub ports: Option<Ports>,
+    /// Those of the last `up`, which wallets may still know.
+    pub preferred: Option<Addresses>,
     /// Its log filter.
     pub log: Option<String>,
     pub index_engine: Option<IndexEngine>,
@@ -73,6 +75,7 @@ impl Plan {
             name,
             program: program.clone(),
             ports: None,
+            preferred: None,
             log: None,
             index_engine: None,
             payout,

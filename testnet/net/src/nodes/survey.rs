@@ -35,7 +35,7 @@ pub struct Survey {
     /// Of the nodes that answer, and encrypt their connections.
     pub identities: BTreeMap<usize, String>,
     pub state: NetworkState,
-    /// How nodes behind routers have reached each other. Empty unless the caller adds [`homes::calls`].
+    /// How nodes behind routers have reached each other. Empty for a network without routers.
     pub calls: Vec<Traversal>,
 }
 
@@ -51,6 +51,7 @@ impl Survey {
         let health = readings.iter().map(|reading| Some(reading.as_ref()?.health.clone())).collect();
 
         let mut survey = Survey::new(processes, health, connected_links(&readings));
+        survey.calls = homes::calls(&observer.layout, &survey.processes, &readings);
         survey.add_details(readings);
         survey.with_refusals(&observer.layout)
     }

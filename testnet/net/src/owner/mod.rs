@@ -23,18 +23,18 @@
 //! | [`observed`] | what the owner knows of the nodes |
 //! | [`reconcile`] | decides what to do next |
 //! | [`status`] | what others learn from the owner |
-//! | [`files`] | what it writes for other programs |
 //! | [`handle`] | how other threads reach it, and take turns |
 //! | [`effects`] | starts, ends and calls the nodes |
 //! | [`surveys`] | has the observer ask the nodes |
+//! | [`publish`] | tells watchers and other programs |
 
 mod claim;
 mod desired;
 mod effects;
-mod files;
 mod handle;
 mod notice;
 mod observed;
+mod publish;
 mod reconcile;
 mod status;
 mod surveys;
@@ -48,13 +48,10 @@ use std::time::{Duration, Instant};
 
 use tally_primitives::hash::BlockHash;
 use tally_process::files::is_held;
-use tally_process::system::End;
-use tally_testnet_core::state::Mining;
 use tally_testnet_core::topology::{self, Link, node_name};
-use tally_testnet_core::words::whole;
 
 use crate::files::{Error, Layout, logs, save_json};
-use crate::network::{Addresses, Conditions, NodeState, Person, Settings, State, people, wallets};
+use crate::network::{Conditions, Person, Settings, people};
 use crate::nodes::{DelayProxy, Homes, Node, Observer, Plan, delay, homes};
 use handle::Request;
 use observed::{Observed, ObservedNode, Report};
@@ -106,6 +103,7 @@ pub(crate) struct Owner {
     claim: Option<Claim>,
 
     pub handle: Handle,
+    requests: Receiver<Request>,
     /// The jobs that work with a path or wait for it. The first one works.
     turns: BTreeMap<PathBuf, VecDeque<Sender<()>>>,
     surveys: Surveys,
@@ -117,37 +115,27 @@ pub(crate) struct Owner {
     housekeeping_at: Instant,
 }
 
-/// What an owner begins with.
-pub(crate) struct Setup {
-    pub claim: Claim,
-    pub settings: Settings,
-    pub plans: Vec<Plan>,
-    /// By node: the addresses of the last `up`, which wallets may still know.
-    pub last_addresses: Vec<Option<Addresses>>,
-    pub homes: Option<Homes>,
-}
-
 impl Owner {
-    /// An owner whose nodes are all down, and the requests for it.
-    pub fn new(setup: Setup, spacing_seconds: u32) -> (Owner, Receiver<Request>) {
-        let Setup { claim, settings, plans, last_addresses, homes } = setup;
+    /// An owner whose nodes are all down.
+    pub fn new(
+        claim: Claim,
+        settings: Settings,
+        spacing_seconds: u32,
+        plans: Vec<Plan>,
+        homes: Option<Homes>,
+    ) -> Owner {
         let layout = claim.layout().clone();
-        let (sender, requests) = channel();
-
-        let count = plans.len();
         let desired = Desired {
-            nodes: vec![DesiredNode::default(); count],
-            links: planned_links(count, homes.as_ref()),
+            nodes: vec![DesiredNode::default(); plans.len()],
+            links: planned_links(plans.len(), homes.as_ref()),
             ..Desired::default()
         };
-        let observe = |index: usize| ObservedNode {
-            next_addresses: last_addresses.get(index).copied().flatten(),
-            ..ObservedNode::default()
-        };
+        let observe = |plan: &Plan| ObservedNode { next_addresses: plan.preferred, ..ObservedNode::default() };
+        let (sender, requests) = channel();
 
-        let owner = Owner {
+        Owner {
             desired,
-            observed: Observed { nodes: (0..count).map(observe).collect() },
+            observed: Observed { nodes: plans.iter().map(observe).collect() },
             stage: Stage::Starting,
             nodes: plans.into_iter().map(|plan| Node::new(&layout, plan)).collect(),
             proxies: BTreeMap::new(),
@@ -157,6 +145,7 @@ impl Owner {
             people: Vec::new(),
             claim: Some(claim),
             handle: Handle(sender),
+            requests,
             turns: BTreeMap::new(),
             surveys: Surveys::new(Observer::new(&layout)),
             watchers: Vec::new(),
@@ -164,8 +153,7 @@ impl Owner {
             has_unwritten_file: false,
             housekeeping_at: Instant::now(),
             layout,
-        };
-        (owner, requests)
+        }
     }
 
     /// The first start of the nodes. Unlike a later one, it is not repeated if it fails.
@@ -177,14 +165,14 @@ impl Owner {
                 self.record(node, Report::Started { pid }, now);
             }
         }
-        files::write_state(&self.layout, &self.processes())
+        save_json(&self.layout.state(), &self.processes())
     }
 
     /// The owner's thread.
-    pub fn run(mut self, requests: &Receiver<Request>) {
+    pub fn run(mut self) {
         while self.stage != Stage::Ended {
             self.round(Instant::now());
-            if let Ok(request) = requests.recv_timeout(self.pause()) {
+            if let Ok(request) = self.requests.recv_timeout(self.pause()) {
                 request(&mut self);
             }
         }
@@ -257,104 +245,6 @@ impl Owner {
         if let Ok(people) = people::all(&self.layout, &self.settings) {
             self.people = people;
         }
-    }
-}
-
-/// What the owner tells others.
-impl Owner {
-    fn status(&self) -> Status {
-        Status {
-            desired: self.desired.clone(),
-            observed: self.observed.clone(),
-            processes: self.processes(),
-            people: self.people.clone(),
-            proxies: self.proxies.clone(),
-        }
-    }
-
-    fn processes(&self) -> State {
-        let describe = |(index, node): (usize, &ObservedNode)| NodeState {
-            name: node_name(index),
-            pid: node.pid(),
-            addresses: node.addresses,
-        };
-        let own_program = |(index, node): (usize, &DesiredNode)| Some((index, node.own_program.as_ref()?.version));
-
-        State {
-            nodes: self.observed.nodes.iter().enumerate().map(describe).collect(),
-            routers: self.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default(),
-            cut: self.desired.cut_links(),
-            mining: self.mining(),
-            own_programs: self.desired.nodes.iter().enumerate().filter_map(own_program).collect(),
-        }
-    }
-
-    fn mining(&self) -> Mining {
-        let Desired { speed, is_held_by_attack, .. } = self.desired;
-        let accepts_miners =
-            self.nodes.iter().zip(&self.desired.nodes).any(|(node, wanted)| wanted.runs && node.plan.stratum.is_some());
-
-        match self.desired.mines() {
-            // An attack's pause lasts until the last miner has resumed.
-            _ if is_held_by_attack || self.observed.is_any_miner_paused() => Mining::HeldByAttack,
-            true if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },
-            true => Mining::Running { spacing_seconds: self.spacing_seconds },
-            false if accepts_miners => Mining::OnlyStratum,
-            false if speed <= 0.0 => Mining::Paused,
-            false => Mining::NoHashRate,
-        }
-    }
-
-    /// The first event has the present status.
-    pub fn watch(&mut self) -> Receiver<Event> {
-        let (watcher, events) = channel();
-        let _ = watcher.send(Event::Changed(Arc::clone(&self.published)));
-        self.watchers.push(watcher);
-        events
-    }
-
-    fn tell_watchers(&mut self, event: &Event) {
-        self.watchers.retain(|watcher| watcher.send(event.clone()).is_ok());
-    }
-
-    /// Brings the files and the watchers up to date.
-    fn publish(&mut self, now: Instant) {
-        let has_news_for_files = self.processes() != self.published.processes || self.people != self.published.people;
-        if has_news_for_files {
-            self.forget_survey(now);
-
-            // A full disk must not end the network. The housekeeping tries again.
-            if let Err(error) = self.write_files()
-                && !std::mem::replace(&mut self.has_unwritten_file, true)
-            {
-                tracing::warn!("{error}");
-            }
-        }
-
-        if has_news_for_files || self.desired != self.published.desired {
-            self.survey_soon();
-            self.published = Arc::new(self.status());
-            self.tell_watchers(&Event::Changed(Arc::clone(&self.published)));
-        }
-    }
-
-    fn write_files(&self) -> Result<(), Error> {
-        if !matches!(self.stage, Stage::Connecting | Stage::Running) || self.layout.is_gone() {
-            return Ok(());
-        }
-
-        let state = self.processes();
-        files::write_state(&self.layout, &state)?;
-        save_json(&self.layout.ports(), &Vec::from_iter(state.nodes.iter().map(|node| node.addresses)))?;
-
-        // A job may be replacing the wallets.
-        if self.desired.halt.is_some() { Ok(()) } else { wallets::publish(&self.layout, &state, &self.people) }
-    }
-
-    /// Does nothing during a restore, which replaces that file.
-    pub fn write_settings(&self) -> Result<(), Error> {
-        let is_restoring = self.desired.halt == Some(End::Kill) && self.stage != Stage::Stopping;
-        if is_restoring { Ok(()) } else { files::write_settings(&self.layout, &self.desired) }
     }
 }
 

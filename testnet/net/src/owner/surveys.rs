@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
+use serde_json::json;
 use tally_process::threads;
+use tally_testnet_core::state::NetworkState;
 
 use super::{Event, Owner, Stage};
-use crate::files::remove_if_there;
+use crate::files::{Error, Layout, remove_if_there, save_json};
 use crate::nodes::{Observer, Survey};
 
 /// The time from a change to the next survey. By then, links are connected and blocks have reached all nodes.
@@ -84,7 +86,7 @@ impl Owner {
 
         if is_for_watchers && self.stage == Stage::Running && self.surveys.published.as_deref() != Some(survey) {
             // The file only explains a wait, so a full disk is no error.
-            let _ = super::files::write_condition(&self.layout, &survey.state);
+            let _ = write_condition(&self.layout, &survey.state);
 
             let survey = Arc::new(survey.clone());
             self.surveys.published = Some(Arc::clone(&survey));
@@ -92,4 +94,13 @@ impl Owner {
             self.survey_soon();
         }
     }
+}
+
+/// Tells a wallet that waits for a block why none comes.
+fn write_condition(layout: &Layout, state: &NetworkState) -> Result<(), Error> {
+    layout.require_in_place()?;
+
+    // Otherwise the file would change with each block.
+    let lines = if state.can_mine() { Vec::new() } else { state.lines() };
+    save_json(&layout.condition(), &json!({ "lines": lines, "can_mine": state.can_mine() }))
 }

@@ -15,10 +15,9 @@ use tally_primitives::params::Params;
 use tally_process::system::{End, signal};
 use tally_testnet_core::topology::node_name;
 
-use super::handle::Request;
 use super::observed::{MAX_PAUSE, PAUSE};
 use super::reconcile::STOP_LIMIT;
-use super::{Claim, Event, IDLE_PAUSE, Owner, Setup, Stage};
+use super::{Claim, Event, IDLE_PAUSE, Owner, Stage};
 use crate::files::{Layout, logs};
 use crate::network::{Settings, State};
 use crate::nodes::{Plan, our_processes};
@@ -41,7 +40,6 @@ const SCRIPTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripted");
 
 struct Fixture {
     owner: Owner,
-    requests: Receiver<Request>,
     events: Receiver<Event>,
     /// How far the owner's clock is ahead.
     ahead: Duration,
@@ -62,13 +60,12 @@ impl Fixture {
         let settings = settings(nodes);
         let plan = |index| Plan::new(node_name(index), &program.clone().into(), settings.miner.clone());
         let plans = (0..nodes.into()).map(plan).collect();
-        let (mut owner, requests) =
-            Owner::new(Setup { claim, settings, plans, last_addresses: Vec::new(), homes: None }, 1);
+        let mut owner = Owner::new(claim, settings, 1, plans, None);
         owner.desired.links.clear();
         owner.desired.nodes.iter_mut().for_each(|node| node.runs = true);
 
         let events = owner.watch();
-        let fixture = Fixture { owner, requests, events, ahead: Duration::ZERO, layout, program, _dir: dir };
+        let fixture = Fixture { owner, events, ahead: Duration::ZERO, layout, program, _dir: dir };
         fixture.set_script(script);
         fixture
     }
@@ -339,10 +336,10 @@ fn logs_rotate_while_nodes_run() {
 
 #[test]
 fn files_and_watchers_know_a_change_before_its_answer() {
-    let Fixture { mut owner, requests, layout, _dir, .. } = Fixture::start(GOOD, 1);
+    let Fixture { mut owner, layout, _dir, .. } = Fixture::start(GOOD, 1);
     owner.begin_connecting().unwrap();
     let handle = owner.handle.clone();
-    let thread = thread::spawn(move || owner.run(&requests));
+    let thread = thread::spawn(move || owner.run());
 
     let events = handle.call(Owner::watch);
     let first = events.try_recv();
@@ -363,9 +360,9 @@ fn files_and_watchers_know_a_change_before_its_answer() {
 
 #[test]
 fn jobs_with_one_path_take_turns() {
-    let Fixture { owner, requests, _dir, .. } = Fixture::new(GOOD, 0);
+    let Fixture { owner, _dir, .. } = Fixture::new(GOOD, 0);
     let handle = owner.handle.clone();
-    let thread = thread::spawn(move || owner.run(&requests));
+    let thread = thread::spawn(move || owner.run());
     let queue_length = || handle.call(|owner| owner.turns[&PathBuf::from("alice")].len());
 
     let first = handle.turn("alice".into());

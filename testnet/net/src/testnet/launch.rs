@@ -22,7 +22,7 @@ use crate::network::{
     self, Addresses, Conditions, IndexEngine, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
 use crate::nodes::{Homes, Plan, Ports};
-use crate::owner::{Claim, Owner, Setup};
+use crate::owner::{Claim, Owner};
 use crate::routers::{Internet, Router};
 use crate::terminal::Interrupts;
 use crate::web::{THIS_MACHINE, share_key};
@@ -86,9 +86,15 @@ impl Testnet {
         }
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
-        let setup = prepare(claim, &programs, &options, note)?;
 
-        let settings = setup.settings.clone();
+        let (settings, mut plans) = prepare(&layout, &programs, &options, note).inspect_err(|_| {
+            // The same command, with better options, needs an empty directory again.
+            if options.from.is_some() {
+                let _ = delete_all(&layout);
+            }
+        })?;
+        let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
+
         let params = rules::load(&layout)?;
         let usual_speed = usual_speed(&params, &settings, &options);
         let mut conditions = replacement::conditions(&layout).unwrap_or_else(|| Conditions::of_stopped(&settings));
@@ -97,7 +103,7 @@ impl Testnet {
             conditions.speed = usual_speed;
         }
 
-        let (mut owner, requests) = Owner::new(setup, params.spacing_seconds);
+        let mut owner = Owner::new(claim, settings.clone(), params.spacing_seconds, plans, homes);
         owner.continue_from(&settings, &conditions)?;
         for index in startable_nodes(&layout, &settings, note)? {
             owner.desired.nodes[index].runs = true;
@@ -106,7 +112,7 @@ impl Testnet {
         replacement::forget(&layout)?;
 
         let handle = owner.handle.clone();
-        let thread = threads::spawn("owner", move || owner.run(&requests)).map_err(Error::system("start a thread"))?;
+        let thread = threads::spawn("owner", move || owner.run()).map_err(Error::system("start a thread"))?;
         Ok(Testnet {
             layout,
             programs,
@@ -138,31 +144,26 @@ fn claim_directory(options: &Options, interrupts: &Interrupts) -> Result<Claim, 
 }
 
 /// Makes or opens the network, and plans its nodes.
-fn prepare(claim: Claim, programs: &Programs, options: &Options, note: &mut dyn FnMut(&str)) -> Result<Setup, Error> {
-    let layout = claim.layout();
-    let prepared = open_network(layout, programs, options, note).and_then(|settings| {
-        // A saved network may have seeds.
-        layout.check()?;
-        rules::save_old(layout)?;
-        if Chain::in_directory(layout.dir()).is_none() {
-            network::renew_chain_id(layout, Vec::new())?;
-        }
-        let plans = plans(&settings, programs, options)?;
-        note_other_build(layout, programs, note)?;
-        Ok((settings, plans))
-    });
-    if prepared.is_err() && options.from.is_some() {
-        // The same command, with better options, needs an empty directory again.
-        let _ = delete_all(layout);
+fn prepare(
+    layout: &Layout,
+    programs: &Programs,
+    options: &Options,
+    note: &mut dyn FnMut(&str),
+) -> Result<(Settings, Vec<Plan>), Error> {
+    let settings = open_network(layout, programs, options, note)?;
+    // A saved network may have seeds.
+    layout.check()?;
+    rules::save_old(layout)?;
+    if Chain::in_directory(layout.dir()).is_none() {
+        network::renew_chain_id(layout, Vec::new())?;
     }
-    let (settings, mut plans) = prepared?;
 
+    let plans = plans(layout, &settings, programs, options)?;
+    note_other_build(layout, programs, note)?;
     if options.is_closed {
         share_key(layout, plans.len())?;
     }
-    let last_addresses = last_addresses(layout, &plans, options);
-    let homes = (!options.routers.is_empty()).then(|| Homes::build(&options.routers, &mut plans)).transpose()?;
-    Ok(Setup { claim, settings, plans, last_addresses, homes })
+    Ok((settings, plans))
 }
 
 /// The nodes whose `node.toml` has no mistake. The others stay down, and `note` says why. Fails if that leaves none.
@@ -354,27 +355,25 @@ fn choose_old(settings: &mut Settings, params: &Params, options: &Options) -> Re
 }
 
 /// All nodes mine for the miners' wallet.
-fn plans(settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
+fn plans(layout: &Layout, settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
+    // If the file is damaged, the nodes only get other ports.
+    let has_fixed_ports = options.base_port.is_some() || !options.routers.is_empty();
+    let last: Vec<Option<Addresses>> = json_in(&layout.ports()).filter(|_| !has_fixed_ports).unwrap_or_default();
+
     let plan = |number: u8| {
         let name = node_name(number.into());
+        let stratum = options.stratum.filter(|_| number == 0);
         Ok(Plan {
             ports: options.base_port.map(|base| fixed_ports(base, number, &name)).transpose()?,
+            preferred: last.get(usize::from(number)).copied().flatten().map(|last| still_free(last, stratum)),
             log: options.log.clone(),
             index_engine: settings.index_engine,
-            stratum: options.stratum.filter(|_| number == 0),
+            stratum,
             closed: options.is_closed,
             ..Plan::new(name, &programs.node, settings.miner.clone())
         })
     };
     (0..settings.nodes).map(plan).collect()
-}
-
-/// By node. If their file is damaged, the nodes only get other ports.
-fn last_addresses(layout: &Layout, plans: &[Plan], options: &Options) -> Vec<Option<Addresses>> {
-    let has_fixed_ports = options.base_port.is_some() || !options.routers.is_empty();
-    let last: Vec<Option<Addresses>> = json_in(&layout.ports()).filter(|_| !has_fixed_ports).unwrap_or_default();
-
-    plans.iter().zip(last).map(|(plan, last)| Some(still_free(last?, plan.stratum))).collect()
 }
 
 /// The ports of a node, counted from the base. Fails if another program uses one.

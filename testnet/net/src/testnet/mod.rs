@@ -80,7 +80,7 @@ pub struct Testnet {
     /// Only `drop` uses it, so a caught panic cannot have left it half changed.
     owners_thread: AssertUnwindSafe<Option<JoinHandle<()>>>,
     /// Removed after the nodes have stopped.
-    pub(crate) temporary_dir: Option<TemporaryDir>,
+    temporary_dir: Option<TemporaryDir>,
 }
 
 impl Testnet {

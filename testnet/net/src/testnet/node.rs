@@ -11,7 +11,7 @@ use tally_testnet_core::topology::{Link, node_name};
 
 use super::Testnet;
 use super::progress::{STALL_LIMIT, Starting, Wait};
-use super::relay::Lag;
+use super::relay::{Lag, PATIENCE};
 use crate::files::{Error, Kind};
 use crate::network::{MAX_RATE, NodeState};
 use crate::nodes::links::PATIENT;
@@ -93,7 +93,7 @@ impl<'a> NodeControl<'a> {
 
         let racing = self.links_to_rival_branches();
         self.net.links().cut(&racing);
-        let started = self.restart_unchanged();
+        let started = self.replace_process();
         self.net.links().heal(&racing);
         started
     }
@@ -110,11 +110,13 @@ impl<'a> NodeControl<'a> {
         self.restart()
     }
 
-    /// Gives it a new process of the same program.
-    pub(super) fn restart_unchanged(&self) -> Result<Answer, Error> {
+    /// Gives it a new process of the program that is desired.
+    pub(super) fn replace_process(&self) -> Result<Answer, Error> {
         let index = self.index;
         self.net.owner.change(move |desired| desired.restart(index));
-        self.require_ready()
+
+        let pid = self.wait_until_ready()?.ok_or_else(|| Error::node_down(&self.name))?;
+        Ok(Answer::Started { node: self.name.clone(), pid })
     }
 
     /// Fails if a mistake in its settings would keep it from starting.
@@ -132,12 +134,6 @@ impl<'a> NodeControl<'a> {
         let clients = ends.filter_map(|end| client(&self.net.layout, &status.processes.nodes[end]));
         let tips = BTreeSet::from_iter(clients.filter_map(|client| client.best_block_hash().ok()));
         if tips.len() > 1 { own } else { Vec::new() }
-    }
-
-    /// [`NodeControl::wait_until_ready`] for a control whose purpose is that the node runs.
-    pub(super) fn require_ready(&self) -> Result<Answer, Error> {
-        let pid = self.wait_until_ready()?.ok_or_else(|| Error::node_down(&self.name))?;
-        Ok(Answer::Started { node: self.name.clone(), pid })
     }
 
     /// Waits until the node answers, is linked, and has its mempool. Returns its process, or `None` if somebody has
@@ -179,7 +175,7 @@ impl<'a> NodeControl<'a> {
         let Some(client) = client(&self.net.layout, &self.state()) else { return };
 
         // The next command finds out what is wrong with a node that gets no further.
-        let _ = self.net.relay().wait_briefly(|| {
+        let _ = self.net.relay().wait_while_lagging(PATIENCE, || {
             let mempool = client.mempool_info().ok().filter(|mempool| !mempool.loaded)?;
             Some(Lag { amount: u64::MAX - mempool.size, text: format!("{} loads its mempool", self.name) })
         });

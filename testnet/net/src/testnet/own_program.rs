@@ -29,7 +29,7 @@ impl NodeControl<'_> {
 
         let own = own_program.then(|| self.accept_program()).transpose()?;
         if !own_program && self.desired().own_program.is_none() {
-            return self.restart_unchanged();
+            return self.replace_process();
         }
 
         self.export_blocks(&|| net.is_stopping());
@@ -63,11 +63,8 @@ impl NodeControl<'_> {
 
     fn switch_program(&self, own: Option<OwnProgram>) -> Result<Answer, Error> {
         let index = self.index;
-        self.net.owner.change(move |desired| {
-            desired.nodes[index].own_program = own;
-            desired.restart(index);
-        });
-        self.require_ready()
+        self.net.owner.change(move |desired| desired.nodes[index].own_program = own);
+        self.replace_process()
     }
 
     fn accept_program(&self) -> Result<OwnProgram, Error> {
@@ -78,7 +75,7 @@ impl NodeControl<'_> {
 
         // Only a running node can name its tip.
         if !net.status().observed.is_ready(self.index) {
-            self.restart_unchanged()?;
+            self.replace_process()?;
         }
         let tip = self.client()?.best_block_hash().map_err(|error| Error::node(name, error))?;
         OwnProgram::accept(&net.layout, name, tip)

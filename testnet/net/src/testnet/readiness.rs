@@ -10,7 +10,6 @@ use tally_testnet_core::topology::Link;
 use super::progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
 use super::{NodeControl, Testnet};
 use crate::files::Error;
-use crate::nodes::homes::calls;
 use crate::nodes::links::sides;
 use crate::nodes::{Health, Survey, client};
 use crate::owner::{Desired, Owner, Stage};
@@ -130,7 +129,6 @@ impl Testnet {
         let mut answers = LastAnswers::new(survey.health.clone());
         let mut wait = Wait::start_at(answers.progress(), SYNC_LIMIT);
         loop {
-            survey.calls = calls(&self.layout, &survey.processes);
             let expects_block = matches!(survey.state.mining, Mining::Running { .. }) && wait.elapsed() < TIE_LIMIT;
             let text = match readiness(&self.status().desired, &survey) {
                 Readiness::Ready => break,

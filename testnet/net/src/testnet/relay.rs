@@ -20,7 +20,7 @@ use crate::nodes::links::sides;
 use crate::owner::Status;
 
 /// A control goes on after this time without progress. A node may refuse what the others have.
-const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 
 /// A node that needs longer for an answer counts as hanging.
 const ANSWER_LIMIT: Duration = Duration::from_millis(1_500);
@@ -61,11 +61,6 @@ impl Relay<'_> {
             None => Some(Ok(())),
         });
         outcome.unwrap_or_else(|| Err("the network stops".to_owned()))
-    }
-
-    /// [`Relay::wait_while_lagging`] with the patience of a control.
-    pub(super) fn wait_briefly(&self, look: impl FnMut() -> Option<Lag>) -> Result<(), String> {
-        self.wait_while_lagging(PATIENCE, look)
     }
 
     /// On a seeded network, waits until all nodes have what can reach them. Otherwise chance would decide whether a
@@ -168,7 +163,7 @@ impl Neighbours {
 
     fn wait_for_chains(&mut self, net: &Testnet, agree: impl Fn(&BlockchainInfo, &BlockchainInfo) -> bool) {
         let mut others = Vec::new();
-        let outcome = net.relay().wait_briefly(|| {
+        let outcome = net.relay().wait_while_lagging(PATIENCE, || {
             let chains = self.ask(Client::blockchain_info);
             let own = chains.get(&self.own)?;
             self.is_tied = chains.values().any(|chain| chain.bestblockhash != own.bestblockhash);
@@ -189,7 +184,7 @@ impl Neighbours {
     /// Waits until the `receivers` have the transactions that are in any mempool at the start.
     pub fn wait_for_payments(&mut self, net: &Testnet, receivers: &[usize]) {
         let mut awaited: Option<BTreeSet<Txid>> = None;
-        let outcome = net.relay().wait_briefly(|| {
+        let outcome = net.relay().wait_while_lagging(PATIENCE, || {
             let pools = self.ask(|client| client.call::<BTreeSet<Txid>>("getrawmempool", Vec::new()));
             let awaited = awaited.get_or_insert_with(|| pools.values().flatten().copied().collect());
             // The others are confirmed or replaced.

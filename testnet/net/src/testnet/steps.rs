@@ -28,7 +28,6 @@ impl Testnet {
 
         let dir = TemporaryDir::new("testnet", false)?;
         let options = Options {
-            dir: Some(dir.path().to_owned()),
             nodes: Some(nodes),
             hashrate: Some(0),
             made_for: Some(EASY_HASHRATE),
@@ -37,10 +36,15 @@ impl Testnet {
         };
 
         let (_sender, interrupts) = Interrupts::channel();
-        let mut net = Testnet::launch(options, &interrupts, &mut |_| {})?;
+        Testnet::start_in(dir, options, &interrupts)
+    }
+
+    /// Launches a network in a directory that lives as long as the network, and waits until it is ready.
+    pub(crate) fn start_in(dir: TemporaryDir, options: Options, interrupts: &Interrupts) -> Result<Testnet, Error> {
+        let options = Options { dir: Some(dir.path().to_owned()), ..options };
+        let mut net = Testnet::launch(options, interrupts, &mut |_| {})?;
         net.temporary_dir = Some(dir);
-        net.wait_until_ready(&interrupts, &mut |_| {})?;
-        Ok(net)
+        net.wait_until_ready(interrupts, &mut |_| {}).map(|_| net)
     }
 
     /// Mines blocks on `node-1`.

@@ -1,0 +1,120 @@
+//! What the owner tells others: its status for jobs, events for watchers, and files for other programs.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Instant;
+
+use tally_process::system::End;
+use tally_testnet_core::state::Mining;
+use tally_testnet_core::topology::node_name;
+use tally_testnet_core::words::whole;
+
+use super::observed::ObservedNode;
+use super::{Desired, DesiredNode, Event, Owner, Stage, Status};
+use crate::files::{Error, save_json};
+use crate::network::{NodeState, Settings, State, wallets};
+
+impl Owner {
+    pub(super) fn status(&self) -> Status {
+        Status {
+            desired: self.desired.clone(),
+            observed: self.observed.clone(),
+            processes: self.processes(),
+            people: self.people.clone(),
+            proxies: self.proxies.clone(),
+        }
+    }
+
+    pub(super) fn processes(&self) -> State {
+        let describe = |(index, node): (usize, &ObservedNode)| NodeState {
+            name: node_name(index),
+            pid: node.pid(),
+            addresses: node.addresses,
+        };
+        let own_program = |(index, node): (usize, &DesiredNode)| Some((index, node.own_program.as_ref()?.version));
+
+        State {
+            nodes: self.observed.nodes.iter().enumerate().map(describe).collect(),
+            routers: self.homes.as_ref().map(|homes| homes.routers.clone()).unwrap_or_default(),
+            cut: self.desired.cut_links(),
+            mining: self.mining(),
+            own_programs: self.desired.nodes.iter().enumerate().filter_map(own_program).collect(),
+        }
+    }
+
+    fn mining(&self) -> Mining {
+        let Desired { speed, is_held_by_attack, .. } = self.desired;
+        let accepts_miners =
+            self.nodes.iter().zip(&self.desired.nodes).any(|(node, wanted)| wanted.runs && node.plan.stratum.is_some());
+
+        match self.desired.mines() {
+            // An attack's pause lasts until the last miner has resumed.
+            _ if is_held_by_attack || self.observed.is_any_miner_paused() => Mining::HeldByAttack,
+            true if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },
+            true => Mining::Running { spacing_seconds: self.spacing_seconds },
+            false if accepts_miners => Mining::OnlyStratum,
+            false if speed <= 0.0 => Mining::Paused,
+            false => Mining::NoHashRate,
+        }
+    }
+
+    /// The first event has the present status.
+    pub fn watch(&mut self) -> Receiver<Event> {
+        let (watcher, events) = channel();
+        let _ = watcher.send(Event::Changed(Arc::clone(&self.published)));
+        self.watchers.push(watcher);
+        events
+    }
+
+    pub(super) fn tell_watchers(&mut self, event: &Event) {
+        self.watchers.retain(|watcher| watcher.send(event.clone()).is_ok());
+    }
+
+    /// Brings the files and the watchers up to date.
+    pub(super) fn publish(&mut self, now: Instant) {
+        let has_news_for_files = self.processes() != self.published.processes || self.people != self.published.people;
+        if has_news_for_files {
+            self.forget_survey(now);
+
+            // A full disk must not end the network. The housekeeping tries again.
+            if let Err(error) = self.write_files()
+                && !std::mem::replace(&mut self.has_unwritten_file, true)
+            {
+                tracing::warn!("{error}");
+            }
+        }
+
+        if has_news_for_files || self.desired != self.published.desired {
+            self.survey_soon();
+            self.published = Arc::new(self.status());
+            self.tell_watchers(&Event::Changed(Arc::clone(&self.published)));
+        }
+    }
+
+    /// Tells `status`, an attack, the wallets and the next start where the nodes are.
+    pub fn write_files(&self) -> Result<(), Error> {
+        if !matches!(self.stage, Stage::Connecting | Stage::Running) || self.layout.is_gone() {
+            return Ok(());
+        }
+
+        let state = self.processes();
+        save_json(&self.layout.state(), &state)?;
+        save_json(&self.layout.ports(), &Vec::from_iter(state.nodes.iter().map(|node| node.addresses)))?;
+
+        // A job may be replacing the wallets.
+        if self.desired.halt.is_some() { Ok(()) } else { wallets::publish(&self.layout, &state, &self.people) }
+    }
+
+    /// Saves what the next `up` continues with: the date, and which nodes have the old rules.
+    pub fn write_settings(&self) -> Result<(), Error> {
+        self.layout.require_in_place()?;
+
+        // A restore replaces this file.
+        let is_restoring = self.desired.halt == Some(End::Kill) && self.stage != Stage::Stopping;
+        let Some(mut settings) = Settings::load(&self.layout)?.filter(|_| !is_restoring) else { return Ok(()) };
+
+        settings.clock_ahead_seconds = settings.clock_ahead_seconds.max(self.desired.ahead_seconds);
+        settings.old_rules.retain(|index| self.desired.nodes.get(*index).is_none_or(|node| node.has_old_rules));
+        settings.save(&self.layout)
+    }
+}
