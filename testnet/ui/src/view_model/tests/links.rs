@@ -10,7 +10,7 @@ use crate::model::{Event, LinkState};
 use crate::view_model::{Report, ViewModel};
 
 #[test]
-fn the_supervisor_corrects_which_links_are_cut() {
+fn the_room_corrects_which_links_are_cut() {
     let mut model = model();
     let (first, second) = (Link { from: 1, to: 0 }, Link { from: 2, to: 0 });
     model.cut(first, true);
