@@ -147,7 +147,8 @@ pub struct NodeReport {
 impl Report {
     /// Asks the nodes.
     pub fn of_running(layout: &Layout) -> Result<Report, Error> {
-        Ok(Report::new(layout, &Survey::take(&mut Observer::new(layout), find_processes(layout)?)))
+        let survey = Survey::take(&mut Observer::new(layout), find_processes(layout)?);
+        Ok(Report::new(layout, &survey.with_problems(layout)))
     }
 
     pub fn new(layout: &Layout, survey: &Survey) -> Report {

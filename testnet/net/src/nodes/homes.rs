@@ -17,7 +17,7 @@ use tally_testnet_core::topology::{self, Link};
 use super::observer::Reading;
 use super::{Plan, Ports};
 use crate::files::{self, Error, Layout};
-use crate::network::{NodeState, State};
+use crate::network::State;
 use crate::routers::{Door, Home, Internet, Router};
 
 /// The usual links, and one from each home to the public node.
@@ -101,29 +101,25 @@ impl fmt::Display for Traversal {
 }
 
 /// How the nodes have reached each other. Empty for a network without routers.
-pub(super) fn calls(layout: &Layout, state: &State, readings: &[Option<Reading>]) -> Vec<Traversal> {
-    let describe = |link: Link| {
-        let own = readings[link.from].as_ref();
-        let identity = readings[link.to].as_ref().and_then(|other| other.identity.as_ref()).filter(|_| own.is_some());
-        let mut peers = own.iter().flat_map(|own| &own.peers);
-        let peer = identity.and_then(|id| peers.find(|peer| peer.node_id.as_ref() == Some(id) && !peer.inbound));
-
-        Traversal {
-            link,
-            from: state.nodes[link.from].name.clone(),
-            to: state.nodes[link.to].name.clone(),
-            routers: [state.routers[link.from], state.routers[link.to]],
-            reached_by: peer.map(|peer| peer.route.reached_by),
-            problem: identity
-                .filter(|_| peer.is_none())
-                .and_then(|id| problem_with(layout, &state.nodes[link.from], id)),
-        }
+pub(super) fn calls(state: &State, readings: &[Option<Reading>]) -> Vec<Traversal> {
+    let reached_by = |link: Link| {
+        let other = readings[link.to].as_ref()?;
+        let mut peers = readings[link.from].as_ref()?.peers.iter();
+        Some(peers.find(|peer| other.is(peer) && !peer.inbound)?.route.reached_by)
+    };
+    let describe = |link: Link| Traversal {
+        link,
+        from: state.nodes[link.from].name.clone(),
+        to: state.nodes[link.to].name.clone(),
+        routers: [state.routers[link.from], state.routers[link.to]],
+        reached_by: reached_by(link),
+        problem: None,
     };
     links(state.routers.len().min(state.nodes.len())).into_iter().map(describe).collect()
 }
 
 /// The last reason that a node has logged since its start for not reaching this identity.
-fn problem_with(layout: &Layout, node: &NodeState, id: &str) -> Option<String> {
-    let log = files::read(&layout.node_log(&node.name)).ok()?;
+pub(super) fn problem_with(layout: &Layout, node: &str, id: &str) -> Option<String> {
+    let log = files::read(&layout.node_log(node)).ok()?;
     node_log::last_unreachable_reason(&String::from_utf8_lossy(&log), id).map(str::to_owned)
 }

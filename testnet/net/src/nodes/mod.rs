@@ -112,7 +112,8 @@ impl Node {
 
     /// Takes over the process that somebody else has started for this node, if there is one.
     pub fn adopt(&mut self) -> Option<u32> {
-        let pid = processes::process_of(&self.layout, &self.plan.name)?;
+        // Once the directory is gone, its path may be that of another network.
+        let pid = processes::process_of(&self.layout, &self.plan.name).filter(|_| !self.layout.is_gone())?;
         self.process = Some(Process::Adopted(pid));
         Some(pid)
     }

@@ -154,7 +154,7 @@ impl Reading {
     }
 
     /// A connection without encryption proves no identity.
-    fn is(&self, peer: &PeerInfo) -> bool {
+    pub fn is(&self, peer: &PeerInfo) -> bool {
         match peer.node_id {
             Some(_) => peer.node_id == self.identity,
             None => peer.listen_port == self.port,

@@ -139,7 +139,7 @@ pub(super) fn make_checkpoint(layout: &Layout, node: &str) -> Result<(), Error> 
 }
 
 /// Returns a stopped node to its checkpoint, if it has one. After an interruption, the next call does the rest.
-pub(super) fn restore_checkpoint(layout: &Layout, node: &str) -> Result<(), Error> {
+pub(crate) fn restore_checkpoint(layout: &Layout, node: &str) -> Result<(), Error> {
     let checkpoint = layout.checkpoint(node);
     // We never make it as a link, and would empty the link's target.
     if !checkpoint.is_dir() || checkpoint.is_symlink() {

@@ -51,7 +51,7 @@ impl Survey {
         let health = readings.iter().map(|reading| Some(reading.as_ref()?.health.clone())).collect();
 
         let mut survey = Survey::new(processes, health, connected_links(&readings));
-        survey.calls = homes::calls(&observer.layout, &survey.processes, &readings);
+        survey.calls = homes::calls(&survey.processes, &readings);
         survey.add_details(readings);
         survey.with_refusals(&observer.layout)
     }
@@ -61,6 +61,17 @@ impl Survey {
         let mut survey = Survey { processes, health, links, identities: BTreeMap::new(), state, calls: Vec::new() };
         survey.state = survey.state_with(&survey.links);
         survey
+    }
+
+    /// Adds why nodes behind routers have not met. This reads their whole logs.
+    pub fn with_problems(mut self, layout: &Layout) -> Survey {
+        for call in
+            self.calls.iter_mut().filter(|call| call.reached_by.is_none() && self.health[call.link.from].is_some())
+        {
+            call.problem =
+                self.identities.get(&call.link.to).and_then(|id| homes::problem_with(layout, &call.from, id));
+        }
+        self
     }
 
     fn state_with(&self, links: &[Link]) -> NetworkState {

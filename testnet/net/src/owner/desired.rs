@@ -20,6 +20,8 @@ pub struct Desired {
     pub ahead_seconds: u32,
     /// Whether an attack holds `pause.lock`. All miners pause for as long.
     pub is_held_by_attack: bool,
+    /// No node may dial yet, because the first start still gives them blocks of their own.
+    pub is_isolated: bool,
     /// No node may run, because a job works with their files, or because the network stops.
     pub halt: Option<End>,
 }
@@ -122,6 +124,11 @@ impl Desired {
     /// Whether the miner of any node should work, outside of an attack's pause.
     pub(crate) fn mines(&self) -> bool {
         self.nodes.iter().any(|node| node.runs && node.hash_rate * self.speed > 0.0)
+    }
+
+    /// The nodes that should run, or those that should not.
+    pub(crate) fn nodes_that_run(&self, runs: bool) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|node| self.nodes[*node].runs == runs).collect()
     }
 
     pub fn cut_links(&self) -> BTreeSet<Link> {

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use tally_process::threads;
 use tally_rpc::client::{Auth, Client, ClientError};
+use tally_rpc::error::IN_WARMUP;
 
 use super::Owner;
 use super::observed::{Call, Phase, Report};
@@ -75,11 +76,11 @@ fn make_calls(client: &Client, calls: &[Call]) -> Result<Option<f64>, ClientErro
             Call::SetDate { ahead_seconds } => client.set_clock_ahead(*ahead_seconds).map(drop),
             Call::Disconnect { address } => links::remove(client, address),
             Call::Connect { address } => links::add(client, address),
-            Call::Redial { address, .. } => links::redial(client, address),
+            Call::Redial { address } => links::redial(client, address),
         };
 
-        // A node that refuses a call would refuse it again. An adopted one may have no miner, for example.
-        if answer.as_ref().is_err_and(ClientError::is_connection_failure) {
+        // A refusal is final, unless the node is repairing its store. An adopted node may have no miner, for example.
+        if answer.as_ref().is_err_and(|error| error.as_rpc().is_none_or(|refusal| refusal.code == IN_WARMUP)) {
             answer?;
         }
     }

@@ -128,6 +128,7 @@ impl Owner {
         let desired = Desired {
             nodes: vec![DesiredNode::default(); plans.len()],
             links: planned_links(plans.len(), homes.as_ref()),
+            is_isolated: true,
             ..Desired::default()
         };
         let observe = |plan: &Plan| ObservedNode { next_addresses: plan.preferred, ..ObservedNode::default() };
@@ -250,12 +251,6 @@ impl Owner {
 
 /// The changes that need more than [`Desired`].
 impl Owner {
-    /// Call this when all nodes answer for the first time.
-    pub fn begin_connecting(&mut self) -> Result<(), Error> {
-        self.stage = Stage::Connecting;
-        self.write_files()
-    }
-
     /// Makes the date, the rules, the miners and the links those of a stopped or saved network.
     pub fn continue_from(&mut self, settings: &Settings, conditions: &Conditions) -> Result<(), Error> {
         self.desired.ahead_seconds = settings.clock_ahead_seconds;

@@ -20,6 +20,10 @@ pub(super) const MAX_PAUSE: Duration = Duration::from_secs(10);
 const REPEATS: u8 = 5;
 pub(super) const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
+/// How long a link may be wrong. A node dials a lost peer again by itself, but with growing pauses. And a connection
+/// that was being made when its link was cut still comes about.
+pub(super) const MEND_AFTER: Duration = Duration::from_secs(1);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observed {
     pub nodes: Vec<ObservedNode>,
@@ -52,8 +56,8 @@ pub(crate) struct Process {
     pub dials: BTreeMap<String, Told<bool>>,
     /// The rate before the last pause, and the limit that the miner really had. The user may have set that by RPC.
     pub before_pause: Option<(Rate, f64)>,
-    /// Since when its links to other nodes are not connected, by those nodes.
-    pub broken_since: BTreeMap<usize, Instant>,
+    /// Since when a link that it dials is connected although it is cut, or the reverse. By the other node.
+    pub wrong_since: BTreeMap<usize, Instant>,
     /// Whether calls are under way. There is one batch at a time, so they arrive in order.
     pub is_called: bool,
     /// Why the last calls got no answer.
@@ -111,8 +115,8 @@ pub(crate) enum Call {
     Disconnect { address: String },
     /// The node dials this address now, and again whenever the connection ends.
     Connect { address: String },
-    /// Dials the node `to` without the pause that failed attempts have built up.
-    Redial { to: usize, address: String },
+    /// Dials the address without the pause that failed attempts have built up.
+    Redial { address: String },
 }
 
 /// Something that has happened to a node.
@@ -158,7 +162,11 @@ impl Observed {
             Report::Ready(addresses) => return node.become_ready(addresses),
             Report::ToldToEnd(how) => node.process.as_mut()?.phase = Phase::Ending { how, since: now },
             Report::Ended(ending) => return node.end(&mut desired.nodes[index], ending, now),
-            Report::Called => node.process.as_mut()?.is_called = true,
+            Report::Called => {
+                let process = node.process.as_mut()?;
+                process.is_called = true;
+                process.wrong_since.retain(|_, since| now < *since + MEND_AFTER);
+            }
             Report::Answered { pid, calls, answer } => {
                 node.process.as_mut().filter(|process| process.pid == pid)?.record_answer(calls, answer, now);
             }
@@ -166,16 +174,16 @@ impl Observed {
         None
     }
 
-    /// Notes which of the links that should be connected are not.
+    /// Notes which links are not as they should be.
     pub fn record_links(&mut self, desired: &Desired, connected: &[Link], now: Instant) {
         for (link, setting) in &desired.links {
-            let is_broken = !setting.is_cut && self.is_ready(link.to) && !connected.contains(link);
+            let is_wrong = self.is_ready(link.to) && setting.is_cut == connected.contains(link);
             let Some(dialler) = &mut self.nodes[link.from].process else { continue };
 
-            if is_broken {
-                dialler.broken_since.entry(link.to).or_insert(now);
+            if is_wrong {
+                dialler.wrong_since.entry(link.to).or_insert(now);
             } else {
-                dialler.broken_since.remove(&link.to);
+                dialler.wrong_since.remove(&link.to);
             }
         }
     }
@@ -260,7 +268,7 @@ impl Process {
             ahead_seconds: Told::new(ahead_seconds, now),
             dials: BTreeMap::new(),
             before_pause: None,
-            broken_since: BTreeMap::new(),
+            wrong_since: BTreeMap::new(),
             is_called: false,
             silence: None,
         }
@@ -283,10 +291,8 @@ impl Process {
                     self.ahead_seconds.record(ahead_seconds.max(self.ahead_seconds.value), is_answered, now);
                 }
                 Call::Disconnect { address } => self.dial(address, now).record(false, is_answered, now),
-                Call::Connect { address } => self.dial(address, now).record(true, is_answered, now),
-                Call::Redial { to, address } => {
-                    self.broken_since.remove(&to);
-                    self.dial(address, now).record(true, is_answered, now);
+                Call::Connect { address } | Call::Redial { address } => {
+                    self.dial(address, now).record(true, is_answered, now)
                 }
             }
         }

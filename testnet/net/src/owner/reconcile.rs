@@ -1,21 +1,17 @@
 //! Decides what to do next, so that the network becomes as it is desired. It only compares two values, and never asks
 //! why they differ. So a node that has crashed, restarted or hung needs no repair of its own.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use tally_process::system::End;
 use tally_testnet_core::topology::Link;
 
 use super::desired::{Desired, Rate, Route};
-use super::observed::{Call, Observed, Phase, Process};
+use super::observed::{Call, MEND_AFTER, Observed, Phase, Process};
 use crate::nodes::Start;
 
 /// How long a node may take to close its store before it is killed.
 pub(super) const STOP_LIMIT: Duration = Duration::from_secs(10);
-
-/// A node dials a lost peer again by itself, but with growing pauses. After this time, it is told to do so at once.
-pub(super) const REDIAL_AFTER: Duration = Duration::from_secs(1);
 
 /// Something to do with the node that has this index.
 #[derive(Clone, Debug, PartialEq)]
@@ -82,23 +78,27 @@ fn next_calls(desired: &Desired, observed: &Observed, node: usize, process: &Pro
         calls.push(Call::SetDate { ahead_seconds: desired.ahead_seconds });
     }
 
-    let peers = wanted_peers(desired, observed, node);
-    for (address, dials) in &process.dials {
-        if !peers.contains_key(address) && dials.needs(&false, now) {
-            calls.push(Call::Disconnect { address: address.clone() });
-        }
-    }
-    for (address, to) in peers {
-        // Some routers let no connection through, however often the node tries.
-        let may_redial = desired.links[&Link { from: node, to }].route != Route::Identity;
+    let mut peers = Vec::new();
+    let mut connects = Vec::new();
+    for (link, setting) in desired.links.iter().filter(|(link, _)| link.from == node && !desired.is_isolated) {
+        let Some(address) = address_of(link, setting.route, observed) else { continue };
+        let is_wrong = process.wrong_since.get(&link.to).is_some_and(|since| now >= *since + MEND_AFTER);
+        let must_connect = process.dials.get(&address).is_none_or(|dials| dials.needs(&true, now));
 
-        if process.dials.get(&address).is_none_or(|dials| dials.needs(&true, now)) {
-            calls.push(Call::Connect { address });
-        } else if may_redial && process.broken_since.get(&to).is_some_and(|since| now >= *since + REDIAL_AFTER) {
-            calls.push(Call::Redial { to, address });
+        peers.extend((!setting.is_cut).then(|| address.clone()));
+        match setting.is_cut {
+            true if is_wrong => calls.push(Call::Disconnect { address }),
+            false if must_connect => connects.push(Call::Connect { address }),
+            // Some routers let no connection through, however often the node tries.
+            false if is_wrong && setting.route != Route::Identity => connects.push(Call::Redial { address }),
+            _ => {}
         }
     }
-    calls
+
+    // First the old connections end, because two nodes keep only one between them.
+    let former = process.dials.iter().filter(|(address, dials)| !peers.contains(address) && dials.needs(&false, now));
+    calls.extend(former.map(|(address, _)| Call::Disconnect { address: address.clone() }));
+    [calls, connects].concat()
 }
 
 /// After an attack's pause, a miner gets back the limit that it really had.
@@ -123,23 +123,15 @@ fn calls_for_miner(rate: Rate, process: &Process, now: Instant) -> Vec<Call> {
     vec![Call::SetLimit { limit, rate }]
 }
 
-/// The nodes that this one should dial, by their addresses. A peer that is not ready is dropped, and dialled when it is.
-fn wanted_peers(desired: &Desired, observed: &Observed, node: usize) -> BTreeMap<String, usize> {
-    let mut peers = BTreeMap::new();
-    for (link, setting) in &desired.links {
-        if link.from != node || setting.is_cut || !observed.is_ready(link.to) {
-            continue;
-        }
-
-        let peer = &observed.nodes[link.to];
-        let address = match setting.route {
-            Route::Direct => peer.addresses.map(|addresses| addresses.listen.to_string()),
-            Route::Through(address) => Some(address.to_string()),
-            Route::Identity => peer.identity.clone(),
-        };
-        peers.extend(address.map(|address| (address, link.to)));
+/// What the node at the beginning of a link dials. A peer that is not ready is dropped, and dialled when it is.
+fn address_of(link: &Link, route: Route, observed: &Observed) -> Option<String> {
+    let peer = &observed.nodes[link.to];
+    match route {
+        _ if !observed.is_ready(link.to) => None,
+        Route::Direct => Some(peer.addresses?.listen.to_string()),
+        Route::Through(address) => Some(address.to_string()),
+        Route::Identity => peer.identity.clone(),
     }
-    peers
 }
 
 #[cfg(test)]

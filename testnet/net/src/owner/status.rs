@@ -14,7 +14,7 @@ use crate::network::saved::date;
 use crate::network::{Conditions, Person, State};
 use crate::nodes::{DelayProxy, Survey};
 
-/// The network at one moment. Its files say the same by then.
+/// The network at one moment.
 #[derive(Clone, Debug, Default)]
 pub struct Status {
     pub desired: Desired,

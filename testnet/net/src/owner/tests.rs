@@ -297,6 +297,24 @@ fn a_manually_started_node_is_adopted() {
 }
 
 #[test]
+fn the_node_of_a_later_network_is_not_adopted() {
+    let mut fixture = Fixture::start(GOOD, 1);
+    fixture.crash();
+    fs::remove_file(fixture.layout.lock_file()).unwrap();
+
+    let mut later = Command::new(&fixture.program);
+    later.args(["run", "--data-dir"]).arg(fixture.layout.node_dir("node-1")).stdout(Stdio::null());
+    let mut later = later.spawn().unwrap();
+    while our_processes(&fixture.layout).is_empty() {
+        thread::yield_now();
+    }
+
+    fixture.expect_notice(MAX_PAUSE, "node-1 did not start");
+    later.kill().unwrap();
+    later.wait().unwrap();
+}
+
+#[test]
 fn a_node_that_ignores_the_stop_is_killed() {
     let mut fixture = Fixture::start(&GOOD.replace("exec rm", ":"), 1);
     fixture.halt(STOP_LIMIT);
@@ -337,7 +355,7 @@ fn logs_rotate_while_nodes_run() {
 #[test]
 fn files_and_watchers_know_a_change_before_its_answer() {
     let Fixture { mut owner, layout, _dir, .. } = Fixture::start(GOOD, 1);
-    owner.begin_connecting().unwrap();
+    owner.stage = Stage::Running;
     let handle = owner.handle.clone();
     let thread = thread::spawn(move || owner.run());
 

@@ -21,6 +21,7 @@ use crate::network::seed::{self, Seed};
 use crate::network::{
     self, Addresses, Conditions, IndexEngine, MAX_NODES, NetworkSize, Programs, Settings, State, people, rules, saved,
 };
+use crate::nodes::own_program::restore_checkpoint;
 use crate::nodes::{Homes, Plan, Ports};
 use crate::owner::{Claim, Owner};
 use crate::routers::{Internet, Router};
@@ -171,6 +172,8 @@ fn startable_nodes(layout: &Layout, settings: &Settings, note: &mut dyn FnMut(&s
     let mut startable = Vec::new();
     let mut mistakes = Vec::new();
     for index in 0..settings.nodes.into() {
+        // Also of a node that stays down: a save would refuse what a program of the user has stored.
+        restore_checkpoint(layout, &node_name(index))?;
         match layout.check_node_settings(&node_name(index), false) {
             Ok(()) => startable.push(index),
             Err(mistake) => mistakes.push((node_name(index), mistake)),

@@ -93,7 +93,7 @@ impl Links<'_> {
     pub fn slow(&self, link: Link, delay: Duration) -> Result<Answer, Error> {
         self.net.owner.call(move |owner| owner.set_delay(link, delay))?;
         self.net.wait_for_calls(&[link.from], TIMEOUTS.call)?;
-        self.wait_until_slow(&[link]);
+        self.wait_until_open(&[link]);
 
         Ok(Answer::Slowed { a: node_name(link.to), b: node_name(link.from), seconds: delay.as_secs_f64() })
     }
@@ -119,15 +119,15 @@ impl Links<'_> {
         });
     }
 
-    /// Waits until messages are delayed on those of these links that are open, and have a proxy. A node that hangs is no
-    /// error: the link is slow as soon as there is one.
-    pub(super) fn wait_until_slow(&self, links: &[Link]) {
+    /// [`Links::wait_until_connected`], which also waits until the slow ones among these links delay their messages.
+    pub(super) fn wait_until_open(&self, links: &[Link]) {
         self.net.wait(PROXY_LIMIT, || {
             let status = self.net.status();
             let is_slow = |link: &Link| links.contains(link) && !status.desired.links[link].is_quick();
             let mut slow = status.desired.open_links().into_iter().filter(is_slow);
             slow.all(|link| status.proxies[&link].is_in_use()).then_some(())
         });
+        self.wait_until_connected(links);
     }
 }
 

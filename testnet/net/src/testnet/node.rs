@@ -163,9 +163,7 @@ impl<'a> NodeControl<'a> {
         }
 
         let links = self.net.links();
-        let own = links.across(|node| node == self.index);
-        links.wait_until_slow(&own);
-        links.wait_until_connected(&own);
+        links.wait_until_open(&links.across(|node| node == self.index));
         self.wait_for_mempool();
         Ok(status.processes.nodes[self.index].pid)
     }

@@ -12,7 +12,7 @@ use super::{NodeControl, Testnet};
 use crate::files::Error;
 use crate::nodes::links::sides;
 use crate::nodes::{Health, Survey, client};
-use crate::owner::{Desired, Owner, Stage};
+use crate::owner::{Desired, Stage};
 use crate::terminal::Interrupts;
 
 /// Between two looks while nodes behind routers meet, which may take seconds.
@@ -49,7 +49,7 @@ fn readiness(desired: &Desired, survey: &Survey) -> Readiness {
     }
     links.retain(|link| can_connect(link, survey));
 
-    let nodes = Vec::from_iter((0..desired.nodes.len()).filter(|node| desired.nodes[*node].runs));
+    let nodes = desired.nodes_that_run(true);
     let shortfall = |what: &str, is_fine: &dyn Fn(usize) -> bool| {
         let fine = nodes.iter().filter(|node| is_fine(**node)).count();
         (fine < nodes.len()).then(|| format!("{fine} of {} nodes {what}", nodes.len()))
@@ -88,9 +88,7 @@ impl Testnet {
     /// The first half of [`Testnet::wait_until_ready`], for a caller that has work to do in between: waits until all
     /// nodes answer, and points the wallets to them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
-        let started = Vec::from_iter(
-            self.status().desired.nodes.iter().enumerate().filter_map(|(index, node)| node.runs.then_some(index)),
-        );
+        let started = self.status().desired.nodes_that_run(true);
         let mut wait = Wait::start();
         loop {
             // A node that ends before it was ever ready would end again.
@@ -110,12 +108,16 @@ impl Testnet {
             interrupts.pause(wait.pause())?;
         }
 
-        self.owner.call(Owner::begin_connecting)?;
         for node in started.into_iter().map(|index| NodeControl::new(self, index)) {
             node.wait_for_mempool();
             node.import_blocks()?;
         }
-        Ok(())
+
+        self.owner.call(|owner| {
+            owner.stage = Stage::Connecting;
+            owner.desired.is_isolated = false;
+        });
+        self.owner.call(|owner| owner.write_files())
     }
 
     /// Waits while the nodes start, connect and gain blocks. If they do not agree then, the survey says why: only a
@@ -125,7 +127,7 @@ impl Testnet {
             self.wait_for_nodes(interrupts, progress)?;
         }
 
-        let mut survey = self.survey();
+        let mut survey = self.survey().with_problems(&self.layout);
         let mut answers = LastAnswers::new(survey.health.clone());
         let mut wait = Wait::start_at(answers.progress(), SYNC_LIMIT);
         loop {
@@ -146,7 +148,7 @@ impl Testnet {
 
             progress(&text);
             interrupts.pause(if survey.calls.is_empty() { wait.pause() } else { MEETING_PAUSE })?;
-            survey = self.survey();
+            survey = self.survey().with_problems(&self.layout);
         }
 
         self.owner.call(|owner| owner.stage = Stage::Running);

@@ -41,12 +41,15 @@ pub struct Restore<'a> {
     settings: Settings,
     conditions: Conditions,
     genesis: BlockHash,
+    /// The nodes that were down when it began.
+    down: Vec<usize>,
     _turn: Turn,
 }
 
 impl<'a> Restore<'a> {
     pub fn decide(net: &'a Testnet, request: &Request) -> Result<Decision<'a>, Error> {
         let turn = take_directory(net)?;
+        let down = net.status().desired.nodes_that_run(false);
         net.layout.check()?;
         refuse_foreign_node(net)?;
 
@@ -75,27 +78,28 @@ impl<'a> Restore<'a> {
         })?;
 
         let genesis = params.genesis_hash();
-        let restore = Restore { net, decided: plan.commit()?, settings, conditions, genesis, _turn: turn };
+        let restore = Restore { net, decided: plan.commit()?, settings, conditions, genesis, down, _turn: turn };
         Ok(Decision::Decided(Box::new(restore)))
     }
 
     /// Returns when the nodes are linked again. Watchers receive [`Event::Restored`](crate::owner::Event::Restored).
     pub fn finish(self) -> Result<Reply, Error> {
-        let Restore { net, decided, settings, conditions, genesis, _turn } = self;
+        let Restore { net, decided, settings, conditions, genesis, down, _turn } = self;
 
-        // The nodes need not save what is deleted next. Those that were down run again afterwards.
+        // The nodes need not save what is deleted next.
         net.halt_nodes(|| true);
-        net.owner.change(|desired| desired.nodes.iter_mut().for_each(|node| node.runs = true));
-
         let replaced = replace_files(net);
-        let can_start = |index| replaced.is_ok() && NodeControl::new(net, index).check_settings().is_ok();
-        let can_start = Vec::from_iter((0..net.settings.nodes.into()).map(can_start));
-        let is_replaced = replaced.is_ok();
 
+        let is_replaced = replaced.is_ok();
+        let can_start = |index| is_replaced && NodeControl::new(net, index).check_settings().is_ok();
+        let can_start = Vec::from_iter((0..net.settings.nodes.into()).map(can_start));
         let continued = net.owner.call(move |owner| {
             owner.desired.halt = None;
-            for (node, can_start) in owner.desired.nodes.iter_mut().zip(can_start) {
-                node.runs &= can_start;
+            for (index, can_start) in can_start.into_iter().enumerate() {
+                let is_wanted = owner.desired.kill(index) || down.contains(&index);
+                if is_wanted && can_start {
+                    owner.desired.restart(index);
+                }
             }
             if is_replaced { owner.continue_restored(&settings, &conditions, genesis) } else { Ok(()) }
         });
@@ -114,8 +118,8 @@ fn take_directory(net: &Testnet) -> Result<Turn, Error> {
     let turn = net.owner.turn(net.layout.dir().to_owned());
     require_running(net)?;
 
-    let nodes = (0..net.settings.nodes.into()).map(|index| NodeControl::new(net, index));
-    nodes.filter(|node| node.desired().runs).try_for_each(|node| node.check_settings())?;
+    let running = net.status().desired.nodes_that_run(true);
+    running.into_iter().try_for_each(|index| NodeControl::new(net, index).check_settings())?;
     Ok(turn)
 }
 

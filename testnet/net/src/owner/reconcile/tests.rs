@@ -8,10 +8,10 @@ use tally_primitives::random::Random;
 use tally_process::system::End;
 use tally_testnet_core::topology::Link;
 
-use super::{Effect, REDIAL_AFTER, STOP_LIMIT};
+use super::{Effect, STOP_LIMIT};
 use crate::nodes::Start;
 use crate::owner::desired::{Desired, Route};
-use crate::owner::observed::{Call, PAUSE};
+use crate::owner::observed::{Call, MEND_AFTER, PAUSE};
 use model::{HASH_RATE, World};
 
 const LINK: Link = Link { from: 1, to: 0 };
@@ -24,7 +24,7 @@ fn describe(effects: &[Effect]) -> Vec<String> {
         Call::SetDate { ahead_seconds } => format!("date {ahead_seconds}"),
         Call::Disconnect { address } => format!("disconnect {address}"),
         Call::Connect { address } => format!("connect {address}"),
-        Call::Redial { address, .. } => format!("redial {address}"),
+        Call::Redial { address } => format!("redial {address}"),
     };
     let effect = |effect: &Effect| match effect {
         Effect::Start(node, Start { limit, ahead_seconds, .. }) => {
@@ -110,17 +110,42 @@ fn only_a_link_that_stays_broken_is_dialled_again() {
     let mut world = World::running(2);
     world.survey_finds(&[]);
     assert!(world.round(Duration::ZERO).is_empty());
-    assert_eq!(describe(&world.round(REDIAL_AFTER)), ["1: redial 127.0.0.1:1000"]);
+    assert_eq!(describe(&world.round(MEND_AFTER)), ["1: redial 127.0.0.1:1000"]);
 
     world.round(Duration::ZERO);
     world.survey_finds(&[]);
     world.survey_finds(&[LINK]);
-    assert!(world.round(REDIAL_AFTER).is_empty(), "it has come back by itself");
+    assert!(world.round(MEND_AFTER).is_empty(), "it has come back by itself");
 
     world.desired.kill(0);
     world.settle();
     world.survey_finds(&[]);
-    assert!(world.round(REDIAL_AFTER).is_empty(), "a node that is down has no broken links");
+    assert!(world.round(MEND_AFTER).is_empty(), "a node that is down has no broken links");
+}
+
+#[test]
+fn a_cut_link_that_is_connected_is_closed_again() {
+    let mut world = World::running(2);
+    world.desired.set_cut(&[LINK], true);
+    world.settle();
+
+    world.survey_finds(&[LINK]);
+    assert!(world.round(Duration::ZERO).is_empty());
+    assert_eq!(describe(&world.round(MEND_AFTER)), ["1: disconnect 127.0.0.1:1000"]);
+
+    world.survey_finds(&[]);
+    assert!(world.round(MEND_AFTER).is_empty());
+}
+
+#[test]
+fn isolated_nodes_start_but_do_not_dial() {
+    let mut world = World::new(2, 0);
+    world.desired.is_isolated = true;
+    world.settle();
+    assert!(world.process(1).dials.is_empty());
+
+    world.desired.is_isolated = false;
+    assert_eq!(describe(&world.effects()), ["1: connect 127.0.0.1:1000"]);
 }
 
 #[test]
