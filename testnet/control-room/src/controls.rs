@@ -1,6 +1,7 @@
 //! Carries out the controls, for the page and for the subcommands.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +12,7 @@ use tally_net::files::{Error, Kind};
 use tally_net::network::saved::restore::{Reply, Request};
 use tally_net::nodes::{NOT_FOLLOWED, delay, raw_block};
 use tally_net::owner::{Event, Status};
-use tally_net::testnet::{self, Decision, MiningJob, Outcome, PayOptions, Restore, Testnet};
+use tally_net::testnet::{self, MiningJob, Outcome, PayOptions, Restore, Testnet};
 use tally_present::miner_name::MinerName;
 use tally_primitives::block::{Block, Header, MAX_BLOCK_SIZE};
 use tally_primitives::encode;
@@ -251,8 +252,8 @@ impl Controls {
 
         self.hub.note_use();
         let restore = match Restore::decide(&self.net, request)? {
-            Decision::Question(question) => return Ok(question),
-            Decision::Decided(restore) => restore,
+            ControlFlow::Break(question) => return Ok(question),
+            ControlFlow::Continue(restore) => restore,
         };
 
         // The crowd must not pay on the restored chain.
@@ -306,7 +307,7 @@ impl Controls {
             match event {
                 Event::Changed(status) => self.show_status(&status),
                 Event::Restored(status) => {
-                    self.hub.start_again(&status.people);
+                    self.hub.start_again();
                     self.show_status(&status);
                 }
                 Event::Surveyed(survey) => self.hub.with(|model, _| model.set_condition(survey.state.sentences())),

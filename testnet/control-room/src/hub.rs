@@ -75,14 +75,12 @@ impl Hub {
         action(&mut lock(&self.model), now_ms)
     }
 
-    /// Forgets what the nodes have reported, because they go back to a saved state with these people.
-    pub fn start_again(&self, people: &[Person]) {
-        let wallets = wallet_views(people, self.nodes().len());
+    /// Forgets what the nodes have reported, because they go back to a saved state.
+    pub fn start_again(&self) {
         let chain = self.read_chain();
         self.with(|model, now_ms| {
             model.start_again(now_ms);
             model.chain = chain;
-            model.set_wallets(wallets);
             *lock(&self.journal) = Journal::default();
         });
     }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -12,7 +13,6 @@ use serde_json::{Value, json};
 use tally_net::files;
 use tally_net::network::Addresses;
 use tally_net::nodes::client_with;
-use tally_net::owner::SURVEY_SOON;
 use tally_present::miner_name::MinerName;
 use tally_present::owners::Owners;
 use tally_primitives::encode;
@@ -82,7 +82,7 @@ struct Observer {
     hub: Arc<Hub>,
     index: usize,
     identities: Arc<Identities>,
-    on_news: Box<dyn Fn() + Send>,
+    has_news: Arc<AtomicBool>,
 }
 
 /// The address at which we reach each node, by the node id that it proves to its peers: those may reach it at another
@@ -95,12 +95,12 @@ struct KnownNode {
     listen: SocketAddr,
 }
 
-/// Observes all nodes until the room closes. Calls `on_news` when a node has events, or stops to answer.
-pub fn observe(hub: &Arc<Hub>, nodes: usize, on_news: impl Fn() + Clone + Send + 'static) {
+/// Observes all nodes until the room closes. Sets `has_news` when a node has events, or no longer answers.
+pub fn observe(hub: &Arc<Hub>, nodes: usize, has_news: &Arc<AtomicBool>) {
     let identities = Arc::default();
     for index in 0..nodes {
-        let on_news = Box::new(on_news.clone());
-        let observer = Observer { hub: Arc::clone(hub), index, identities: Arc::clone(&identities), on_news };
+        let has_news = Arc::clone(has_news);
+        let observer = Observer { hub: Arc::clone(hub), index, identities: Arc::clone(&identities), has_news };
         // We do not wait for the thread: it ends soon after the room closes.
         thread::spawn(move || observer.run());
     }
@@ -124,7 +124,7 @@ impl Observer {
                 let _ = Session::open(&self, addresses, (self.hub.auth)(&node.name))
                     .and_then(|mut session| session.watch());
                 self.hub.with(|model, now_ms| model.no_answer(self.index, now_ms));
-                (self.on_news)();
+                self.has_news.store(true, Ordering::Relaxed);
             }
             thread::sleep(PAUSE);
         }
@@ -163,7 +163,6 @@ struct Session<'a> {
     /// New blocks and transactions whose senders the node must still be asked for.
     untraced: VecDeque<(PulseKind, String)>,
     traced: Instant,
-    news_told: Instant,
 }
 
 impl<'a> Session<'a> {
@@ -190,7 +189,6 @@ impl<'a> Session<'a> {
             last_read_ahead: now,
             untraced: VecDeque::new(),
             traced: now,
-            news_told: now,
         })
     }
 
@@ -228,12 +226,7 @@ impl<'a> Session<'a> {
     }
 
     fn handle(&mut self, event: Event) -> Result<(), Over> {
-        // The survey that follows one call also sees these later events.
-        if self.news_told.elapsed() >= SURVEY_SOON {
-            self.news_told = Instant::now();
-            (self.observer.on_news)();
-        }
-
+        self.observer.has_news.store(true, Ordering::Relaxed);
         self.has_traffic |= event.topic() == Some(Topic::Transactions);
         self.has_dropped_branch |= matches!(event, Event::TipChanged { reorg_depth: 1.., .. });
         match &event {

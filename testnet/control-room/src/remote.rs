@@ -140,7 +140,7 @@ pub fn run(args: &WatchArgs) -> Result<(), Error> {
     let certificate = args.certificate.files().map(ServerCertificate::open).transpose()?;
     let hosts = AllowedHosts::new(&args.allow_host).with_public(args.public_url.clone());
     let server = Server::watching(args.web.or(THIS_MACHINE), &hub, hosts, certificate)?;
-    observe(&hub, nodes.len(), || {});
+    observe(&hub, nodes.len(), &Arc::default());
     let looking = Arc::clone(&hub);
     // We do not wait for this thread: a name server that does not answer delays it for seconds.
     threads::spawn("find-nodes", move || {

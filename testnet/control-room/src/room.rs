@@ -71,7 +71,7 @@ impl ControlRoom {
         file.save(layout)?;
         let room = ControlRoom { controls, file, server: Some(server) };
 
-        observe(&hub, settings.nodes.into(), net.hint_at_news());
+        observe(&hub, settings.nodes.into(), &net.news_flag());
         let money = Money::new(hub, layout.clone(), programs.wallet.clone(), rules::load(layout)?);
         threads::spawn("balances", move || money.follow()).map_err(Error::system("start a thread"))?;
         Ok(room)

@@ -75,7 +75,7 @@ pub fn run(args: &RestoreArgs) -> Result<(), Error> {
 }
 
 /// `None` if an `up` runs the network.
-fn lock_if_stopped(layout: &Layout) -> Result<Option<FileLock>, Error> {
+pub(super) fn lock_if_stopped(layout: &Layout) -> Result<Option<FileLock>, Error> {
     if layout.is_locked()? {
         return access::of_running(layout).map(|_| None);
     }

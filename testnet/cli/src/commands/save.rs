@@ -11,12 +11,12 @@ use tally_control_room::access;
 use tally_net::files::{self, Error, Layout};
 use tally_net::network::saved::replacement;
 use tally_net::network::{Conditions, Settings, saved};
-use tally_net::nodes::our_processes;
 use tally_net::terminal::{Interrupts, print_done};
 use tally_process::files::{NewFile, sync_name};
 use tally_process::lines::say;
 use tally_process::system::replace_file;
 
+use super::restore::lock_if_stopped;
 use super::{CommonArgs, requests};
 
 #[derive(Clone, Debug, ClapArgs)]
@@ -46,19 +46,16 @@ pub fn run(args: &SaveArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
     Settings::of_existing(&layout)?;
     saved::refuse_to_replace(&args.file)?;
-    match layout.lock(Duration::ZERO) {
-        Ok(_lock) => {
-            if !our_processes(&layout).is_empty() {
-                return Err(Error::Orphans { dir: layout.dir().to_owned() });
-            }
-            let interrupts = Interrupts::catch()?;
-            replacement::finish(&layout)?;
-            let conditions = Conditions::of_next_start(&layout, &Settings::of_existing(&layout)?);
-            saved::save(&layout, &conditions, &args.file, &|| interrupts.pause(Duration::ZERO))?;
-        }
-        Err(Error::InUse { .. }) => save_running(&layout, &args.file)?,
-        Err(error) => return Err(error),
+
+    if let Some(_lock) = lock_if_stopped(&layout)? {
+        let interrupts = Interrupts::catch()?;
+        replacement::finish(&layout)?;
+        let conditions = Conditions::of_next_start(&layout, &Settings::of_existing(&layout)?);
+        saved::save(&layout, &conditions, &args.file, &|| interrupts.pause(Duration::ZERO))?;
+    } else {
+        save_running(&layout, &args.file)?;
     }
+
     let bytes = fs::metadata(&args.file).map_err(Error::file("read", &args.file))?.len();
     let saved = Saved { file: &args.file, bytes, left_out: saved::left_out(&layout)? };
     print_done(args.common.json, &saved, || in_words(&saved))

@@ -19,7 +19,7 @@ use tally_testnet_core::topology::{home, node_name};
 
 use super::people::{Added, Person, home_node, publish_names};
 use super::seed::Seed;
-use super::{NodeState, Program, State};
+use super::{NodeState, Program, State, rules};
 use crate::files::{self, Error, Kind, Layout, MINER};
 
 /// Nothing can listen at port 0.
@@ -47,11 +47,19 @@ pub struct Balance {
 }
 
 /// The balances of these people's wallets; `None` for a wallet that does not answer.
-pub fn balances(wallet: &Program, layout: &Layout, names: &[String]) -> Vec<Option<Amount>> {
+pub fn balances(wallet: &Program, layout: &Layout, people: &[Person]) -> Vec<Option<Amount>> {
     let nodes = State::load(layout).ok().flatten().unwrap_or_default().nodes;
-    threads::in_parallel(names, |name| {
-        Some(Wallet::of(wallet, layout, name).by_way_of_home(&nodes).balance().ok()?.confirmed)
-    })
+    let ask = |person: &Person| Wallet::of(wallet, layout, &person.name).by_way_of_home(&nodes).balance().ok();
+    threads::in_parallel(people, |person| Some(ask(person)?.confirmed))
+}
+
+/// What the genesis block pays to these people.
+pub fn first_balances(layout: &Layout, people: &[Person]) -> Vec<Option<Amount>> {
+    let coins = rules::load(layout).map(|params| params.allocations).unwrap_or_default();
+    let sum = |person: &Person| {
+        Amount::checked_sum(coins.iter().filter(|coin| coin.address == person.address).map(|coin| coin.value))
+    };
+    people.iter().map(sum).collect()
 }
 
 /// What a wallet says about its keys without asking a node.

@@ -89,10 +89,6 @@ impl DelayProxy {
         lock(&self.ends).delay = delay;
     }
 
-    pub fn delay(&self) -> Duration {
-        lock(&self.ends).delay
-    }
-
     /// Whether nodes are connected through it, and have greeted each other.
     pub fn is_in_use(&self) -> bool {
         let mut connections = lock(&self.connections);
@@ -135,7 +131,7 @@ impl DelayProxy {
 
     /// How long a piece is still under way.
     fn left(&self, piece: &Piece) -> Option<Duration> {
-        let left = self.delay().checked_sub(piece.sent.elapsed())?;
+        let left = lock(&self.ends).delay.checked_sub(piece.sent.elapsed())?;
         (!piece.is_greeting && !left.is_zero()).then_some(left)
     }
 }

@@ -126,9 +126,8 @@ impl Desired {
         self.nodes.iter().any(|node| node.runs && node.hash_rate * self.speed > 0.0)
     }
 
-    /// The nodes that should run, or those that should not.
-    pub(crate) fn nodes_that_run(&self, runs: bool) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|node| self.nodes[*node].runs == runs).collect()
+    pub(crate) fn running_nodes(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|node| self.nodes[*node].runs).collect()
     }
 
     pub fn cut_links(&self) -> BTreeSet<Link> {

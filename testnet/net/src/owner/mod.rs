@@ -13,20 +13,8 @@
 //! The owner never waits for a node or a wallet. Its calls to nodes run in the background. Whatever takes longer is a
 //! job of [`testnet`](crate::testnet), which runs in the thread of its caller.
 //!
-//! A module imports only from those above it in this table:
-//!
-//! | module | what it holds |
-//! |---|---|
-//! | [`claim`] | the right to use the network's directory |
-//! | [`desired`] | what the network should be |
-//! | [`notice`] | what the user learns when a node starts or ends |
-//! | [`observed`] | what the owner knows of the nodes |
-//! | [`reconcile`] | decides what to do next |
-//! | [`status`] | what others learn from the owner |
-//! | [`handle`] | how other threads reach it, and take turns |
-//! | [`effects`] | starts, ends and calls the nodes |
-//! | [`surveys`] | has the observer ask the nodes |
-//! | [`publish`] | tells watchers and other programs |
+//! Read [`desired`], [`observed`] and [`reconcile`] first: they have no I/O. [`effects`] carries out what they decide,
+//! [`surveys`] has the observer ask the nodes, [`handle`] takes requests, and [`publish`] tells others.
 
 mod claim;
 mod desired;
@@ -36,7 +24,6 @@ mod notice;
 mod observed;
 mod publish;
 mod reconcile;
-mod status;
 mod surveys;
 
 use std::collections::btree_map::Entry;
@@ -62,13 +49,12 @@ pub(crate) use claim::Claim;
 pub use desired::{Desired, DesiredLink, DesiredNode, Route};
 pub(crate) use handle::Handle;
 pub use handle::Turn;
-pub use status::{Event, Status};
-pub use surveys::SURVEY_SOON;
+pub use publish::{Event, Status};
 
 /// How soon an attack gets its pause. Until then, the attacker may lose a lead that the theory counts as a win.
 const ATTACK_PAUSE: Duration = Duration::from_millis(10);
 
-/// Between two rounds while a node starts or ends. A request also begins a round.
+/// Between two rounds while a node starts or ends, or a survey is near. A request also begins a round.
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Between two rounds at other times, and between two looks at the people and the logs.
@@ -106,7 +92,7 @@ pub(crate) struct Owner {
     requests: Receiver<Request>,
     /// The jobs that work with a path or wait for it. The first one works.
     turns: BTreeMap<PathBuf, VecDeque<Sender<()>>>,
-    surveys: Surveys,
+    pub surveys: Surveys,
     watchers: Vec<Sender<Event>>,
     /// What the watchers and the files know.
     published: Arc<Status>,
@@ -202,11 +188,10 @@ impl Owner {
             true => self.observed.is_ready(node),
             false => self.observed.nodes[node].process.is_none(),
         };
-        let is_survey_near = self.surveys.due_at <= Instant::now() + SURVEY_SOON;
 
         if is_held(&self.layout.attack_lock()) {
             ATTACK_PAUSE
-        } else if is_survey_near || !(0..self.nodes.len()).all(is_settled) {
+        } else if self.surveys.published.is_none() || !(0..self.nodes.len()).all(is_settled) {
             BUSY_PAUSE
         } else {
             IDLE_PAUSE

@@ -188,6 +188,12 @@ impl Observed {
         }
     }
 
+    /// Why a node that is ready has not confirmed all that it was told.
+    pub fn unconfirmed_calls(&self, node: usize) -> Option<String> {
+        let process = self.nodes[node].process.as_ref().filter(|process| process.phase == Phase::Ready)?;
+        process.silence.clone().or_else(|| process.is_called.then(|| "no answer in time".to_owned()))
+    }
+
     pub fn is_any_miner_paused(&self) -> bool {
         let mut processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
         processes.any(|process| process.phase == Phase::Ready && process.rate.value.is_paused)

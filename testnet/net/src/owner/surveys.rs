@@ -1,6 +1,7 @@
 //! When the owner has its observer ask the nodes. The survey runs beside the owner, one at a time.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
@@ -12,25 +13,37 @@ use super::{Event, Owner, Stage};
 use crate::files::{Error, Layout, remove_if_there, save_json};
 use crate::nodes::{Observer, Survey};
 
-/// The time from a change to the next survey. By then, links are connected and blocks have reached all nodes.
-pub const SURVEY_SOON: Duration = Duration::from_millis(100);
+/// Before a survey after the processes or the links have changed, so that the nodes have connected by then.
+const CHANGE_PAUSE: Duration = Duration::from_millis(100);
 
-/// Between two surveys while nothing changes.
-const SURVEY_EVERY: Duration = Duration::from_secs(2);
+/// Between two surveys: with news, usually, and while all links are connected and somebody would report news.
+const NEWS_PAUSE: Duration = Duration::from_millis(400);
+const USUAL_PAUSE: Duration = Duration::from_secs(2);
+const CALM_PAUSE: Duration = Duration::from_secs(10);
 
-pub(super) struct Surveys {
+pub(crate) struct Surveys {
     /// `None` while it asks the nodes.
     observer: Option<Observer>,
     /// The jobs that wait for the next survey.
     waiting: Vec<Sender<Survey>>,
-    pub due_at: Instant,
-    /// The one that the watchers have received last.
-    published: Option<Arc<Survey>>,
+    /// Whether the nodes may answer differently than last time.
+    pub has_news: Arc<AtomicBool>,
+    last_at: Instant,
+    pause: Duration,
+    /// The one that the watchers have received last, unless it is about other processes or links.
+    pub published: Option<Arc<Survey>>,
 }
 
 impl Surveys {
     pub fn new(observer: Observer) -> Surveys {
-        Surveys { observer: Some(observer), waiting: Vec::new(), due_at: Instant::now(), published: None }
+        Surveys {
+            observer: Some(observer),
+            waiting: Vec::new(),
+            has_news: Arc::default(),
+            last_at: Instant::now(),
+            pause: USUAL_PAUSE,
+            published: None,
+        }
     }
 }
 
@@ -40,27 +53,30 @@ impl Owner {
         self.surveys.waiting.push(job);
     }
 
-    pub(crate) fn survey_soon(&mut self) {
-        self.surveys.due_at = self.surveys.due_at.min(Instant::now() + SURVEY_SOON);
-    }
-
-    /// Call this when the processes have changed. A survey at this moment would only show links that are being made.
+    /// Call this when the processes have changed.
     pub(super) fn forget_survey(&mut self, now: Instant) {
-        self.surveys.due_at = now + SURVEY_SOON;
+        self.surveys.last_at = now;
         if self.surveys.published.take().is_some() && !self.layout.is_gone() {
             let _ = remove_if_there(&self.layout.condition());
         }
     }
 
     pub(super) fn begin_survey_if_due(&mut self, now: Instant) {
-        let is_due = now >= self.surveys.due_at && self.stage == Stage::Running && self.desired.halt.is_none();
-        let is_wanted = is_due || !self.surveys.waiting.is_empty();
-        let Some(mut observer) = self.surveys.observer.take_if(|_| is_wanted) else { return };
+        let surveys = &mut self.surveys;
+        let pause = match surveys.published {
+            None => CHANGE_PAUSE,
+            Some(_) if surveys.has_news.load(Ordering::Relaxed) => NEWS_PAUSE,
+            Some(_) => surveys.pause,
+        };
+        let is_due = now >= surveys.last_at + pause && self.stage == Stage::Running && self.desired.halt.is_none();
+
+        let Some(mut observer) = surveys.observer.take_if(|_| is_due || !surveys.waiting.is_empty()) else { return };
+        let jobs = std::mem::take(&mut surveys.waiting);
         if is_due {
-            self.surveys.due_at = now + SURVEY_EVERY;
+            surveys.last_at = now;
+            surveys.has_news.store(false, Ordering::Relaxed);
         }
 
-        let jobs = std::mem::take(&mut self.surveys.waiting);
         let processes = self.processes();
         let owner = self.handle.clone();
         threads::spawn_or_run("survey", move || {
@@ -84,6 +100,9 @@ impl Owner {
             self.observed.nodes[*node].identity = Some(identity.clone());
         }
 
+        let is_calm = Arc::strong_count(&self.surveys.has_news) > 1 && survey.links == self.desired.open_links();
+        self.surveys.pause = if is_calm { CALM_PAUSE } else { USUAL_PAUSE };
+
         if is_for_watchers && self.stage == Stage::Running && self.surveys.published.as_deref() != Some(survey) {
             // The file only explains a wait, so a full disk is no error.
             let _ = write_condition(&self.layout, &survey.state);
@@ -91,7 +110,6 @@ impl Owner {
             let survey = Arc::new(survey.clone());
             self.surveys.published = Some(Arc::clone(&survey));
             self.tell_watchers(&Event::Surveyed(survey));
-            self.survey_soon();
         }
     }
 }

@@ -3,18 +3,9 @@
 //! A control changes what is desired, and waits for its own effect. Mining, paying, saving and restoring are *jobs*.
 //! They run in the caller's thread, and ask the owner for what they need.
 //!
-//! | module | what it does |
-//! |---|---|
-//! | [`launch`] | makes or opens the network, and starts its owner |
-//! | [`readiness`] | waits until the nodes answer and agree |
-//! | [`node`] | kills, starts and limits a node |
-//! | [`own_program`] | restarts a node with a program of the user |
-//! | [`links`] | cuts, slows and heals links |
-//! | [`mining`] | blocks on demand |
-//! | [`paying`] | the people's payments |
-//! | [`saving`] | saves and restores the network |
-//! | [`steps`] | the short forms for tests |
-//! | [`relay`], [`progress`] | wait for blocks and payments that are on their way |
+//! [`launch`] and [`readiness`] start the network, and this file stops it. [`node`], [`own_program`] and [`links`] have
+//! the controls, and [`mining`], [`paying`] and [`saving`] the jobs. [`steps`] has their short forms for tests. They wait
+//! for blocks and payments with [`relay`].
 
 mod launch;
 mod links;
@@ -29,6 +20,7 @@ mod saving;
 mod steps;
 
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Receiver;
 use std::thread::{self, JoinHandle};
@@ -53,7 +45,7 @@ pub use mining::{MINE_LIMIT, MiningJob, Outcome};
 pub use node::NodeControl;
 pub use paying::{Participant, PayOptions, SentPayment};
 pub use relay::Relay;
-pub use saving::{Decision, Restore, save};
+pub use saving::{Restore, save};
 
 /// Between two looks of a wait. Short at first, because a block takes about a millisecond from node to node.
 const SHORTEST_PAUSE: Duration = Duration::from_micros(500);
@@ -99,10 +91,9 @@ impl Testnet {
         self.owner.call(Owner::watch)
     }
 
-    /// A function for somebody who hears of a node's new blocks and peers earlier than the owner would ask.
-    pub fn hint_at_news(&self) -> impl Fn() + Clone + Send + use<> {
-        let owner = self.owner.clone();
-        move || owner.send(Owner::survey_soon)
+    /// A flag for somebody who follows the nodes' events. Setting it brings the owner's next survey forward.
+    pub fn news_flag(&self) -> Arc<AtomicBool> {
+        self.owner.call(|owner| Arc::clone(&owner.surveys.has_news))
     }
 
     /// Makes all miners work at this share of their hash rates, from 0 to 1. A node that does not answer learns it
@@ -149,16 +140,15 @@ impl Testnet {
 
     /// Waits until these nodes have confirmed all that is desired of them. The error names one that has not.
     fn wait_for_calls(&self, nodes: &[usize], limit: Duration) -> Result<(), Error> {
-        let silent_node = || {
+        let mut failure = None;
+        self.wait(limit, || {
             let observed = self.status().observed;
-            nodes.iter().find_map(|node| {
-                let process = observed.nodes[*node].process.as_ref().filter(|_| observed.is_ready(*node))?;
-                let reason = process.silence.clone().or(process.is_called.then(|| "no answer in time".to_owned()))?;
-                Some(Error::new(Kind::NodeUnreachable, format!("{}: {reason}", node_name(*node))))
-            })
-        };
+            failure = nodes.iter().find_map(|node| Some((*node, observed.unconfirmed_calls(*node)?)));
+            failure.is_none().then_some(())
+        });
 
-        self.wait(limit, || silent_node().is_none().then_some(())).map_or_else(|| silent_node().map_or(Ok(()), Err), Ok)
+        let Some((node, reason)) = failure else { return Ok(()) };
+        Err(Error::new(Kind::NodeUnreachable, format!("{}: {reason}", node_name(node))))
     }
 
     /// Tells other commands and running controls that the network stops. Returns what becomes of its chain. Only
@@ -242,13 +232,4 @@ impl Drop for Testnet {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::panic::{RefUnwindSafe, UnwindSafe};
-
-    /// A private field can take these traits away, and programs that use `catch_unwind` would no longer compile.
-    #[test]
-    fn threads_can_share_a_testnet_across_panics() {
-        fn require<T: Send + Sync + UnwindSafe + RefUnwindSafe>() {}
-        require::<super::Testnet>();
-    }
-}
+mod tests;

@@ -10,7 +10,7 @@ use tally_testnet_core::refusal::Refusal;
 use tally_testnet_core::topology::{Link, node_name};
 
 use super::Testnet;
-use super::progress::{STALL_LIMIT, Starting, Wait};
+use super::progress::{STALL_LIMIT, Wait, start_progress};
 use super::relay::{Lag, PATIENCE};
 use crate::files::{Error, Kind};
 use crate::network::{MAX_RATE, NodeState};
@@ -149,7 +149,7 @@ impl<'a> NodeControl<'a> {
             if let Some(status) = self.net.wait(STALL_LIMIT, is_over) {
                 break status;
             }
-            if self.net.is_stopping() || wait.has_stalled(Instant::now(), || Starting::of(&self.net.status())) {
+            if self.net.is_stopping() || wait.has_stalled(Instant::now(), || start_progress(&self.net.status())) {
                 let log = self.net.layout.node_log(&self.name).display().to_string();
                 let values = json!({ "name": self.name, "seconds": wait.elapsed().as_secs(), "log": log });
                 return Err(Refusal::new("refusal.not-back", values)

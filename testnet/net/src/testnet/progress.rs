@@ -71,20 +71,13 @@ impl<T: Ord> Wait<T> {
     }
 }
 
-/// How far the nodes' start is. A node that opens its chain answers nothing, but it uses the processor.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Starting {
-    ready: usize,
-    processor_seconds: u64,
-}
-
-impl Starting {
-    pub fn of(status: &Status) -> Starting {
-        let (ready, others): (Vec<usize>, _) =
-            (0..status.desired.nodes.len()).partition(|node| status.observed.is_ready(*node));
-        let pids = others.into_iter().filter_map(|node| status.processes.nodes[node].pid);
-        Starting { ready: ready.len(), processor_seconds: pids.filter_map(processor_seconds).sum() }
-    }
+/// How far the nodes' start is: how many answer, and the processor time of the others. A node that opens its chain
+/// answers nothing, but it uses the processor.
+pub fn start_progress(status: &Status) -> impl Ord + use<> {
+    let (ready, others): (Vec<usize>, _) =
+        (0..status.desired.nodes.len()).partition(|node| status.observed.is_ready(*node));
+    let pids = others.into_iter().filter_map(|node| status.processes.nodes[node].pid);
+    (ready.len(), pids.filter_map(processor_seconds).sum::<u64>())
 }
 
 /// The last answer of each node. A busy node may miss a question, and has lost no block by that.

@@ -3,15 +3,14 @@
 use std::time::{Duration, Instant};
 
 use tally_present::human::counted;
-use tally_rpc::chain::ChainTipStatus;
 use tally_testnet_core::state::Mining;
 use tally_testnet_core::topology::Link;
 
-use super::progress::{LastAnswers, STALL_LIMIT, Starting, Wait, describe_sync};
+use super::progress::{LastAnswers, STALL_LIMIT, Wait, describe_sync, start_progress};
 use super::{NodeControl, Testnet};
 use crate::files::Error;
 use crate::nodes::links::sides;
-use crate::nodes::{Health, Survey, client};
+use crate::nodes::{Health, Survey};
 use crate::owner::{Desired, Stage};
 use crate::terminal::Interrupts;
 
@@ -49,7 +48,7 @@ fn readiness(desired: &Desired, survey: &Survey) -> Readiness {
     }
     links.retain(|link| can_connect(link, survey));
 
-    let nodes = desired.nodes_that_run(true);
+    let nodes = desired.running_nodes();
     let shortfall = |what: &str, is_fine: &dyn Fn(usize) -> bool| {
         let fine = nodes.iter().filter(|node| is_fine(**node)).count();
         (fine < nodes.len()).then(|| format!("{fine} of {} nodes {what}", nodes.len()))
@@ -88,7 +87,7 @@ impl Testnet {
     /// The first half of [`Testnet::wait_until_ready`], for a caller that has work to do in between: waits until all
     /// nodes answer, and points the wallets to them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
-        let started = self.status().desired.nodes_that_run(true);
+        let started = self.status().desired.running_nodes();
         let mut wait = Wait::start();
         loop {
             // A node that ends before it was ever ready would end again.
@@ -101,7 +100,7 @@ impl Testnet {
             }
 
             let text = format!("starting {}: {ready} answer", counted(started.len(), "node"));
-            if wait.has_stalled(Instant::now(), || Starting::of(&status)) {
+            if wait.has_stalled(Instant::now(), || start_progress(&status)) {
                 return Err(self.layout.not_in_sync(wait.elapsed(), text));
             }
             progress(&text);
@@ -135,7 +134,6 @@ impl Testnet {
             let text = match readiness(&self.status().desired, &survey) {
                 Readiness::Ready => break,
                 Readiness::Tied(_) if !expects_block => break,
-                Readiness::Tied(_) | Readiness::Syncing(_) if rules_divide(self, &survey) => break,
                 Readiness::Connecting(text) | Readiness::Syncing(text) | Readiness::Tied(text) => text,
             };
 
@@ -154,19 +152,6 @@ impl Testnet {
         self.owner.call(|owner| owner.stage = Stage::Running);
         Ok(survey)
     }
-}
-
-/// Whether a node refuses the chain that a node with old rules follows. After a restore, no file says so.
-fn rules_divide(net: &Testnet, survey: &Survey) -> bool {
-    let old_nodes = net.settings.old_rules.iter().filter_map(|index| survey.processes.nodes.get(*index));
-    let mut old_clients = old_nodes.filter_map(|node| client(&net.layout, node));
-
-    old_clients.any(|old| {
-        let clients = survey.processes.nodes.iter().filter_map(|node| client(&net.layout, node));
-        let tips = clients.flat_map(|client| client.chain_tips().unwrap_or_default());
-        let mut invalid = tips.filter(|tip| tip.status == ChainTipStatus::Invalid);
-        invalid.any(|tip| old.header(&tip.hash).is_ok_and(|header| header.confirmations > 0))
-    })
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Saves a running network, and takes it back to a saved one. Both jobs halt all nodes, work with their files, and let
 //! them start again at the same addresses. A node that somebody kills in the meantime stays down.
 
+use std::ops::ControlFlow;
+
 use tally_primitives::hash::BlockHash;
 use tally_primitives::parsing::printable::one_line;
 use tally_testnet_core::topology::node_name;
@@ -27,13 +29,6 @@ pub fn save(net: &Testnet) -> Result<(), Error> {
     wait_for_all_nodes(net).and(saved)
 }
 
-/// What comes of a request to restore.
-pub enum Decision<'a> {
-    /// Nothing has changed, because the user must agree first.
-    Question(Reply),
-    Decided(Box<Restore<'a>>),
-}
-
 /// A restore that is decided: if this process is killed now, the next `up` completes it. The old nodes still run.
 pub struct Restore<'a> {
     net: &'a Testnet,
@@ -41,15 +36,16 @@ pub struct Restore<'a> {
     settings: Settings,
     conditions: Conditions,
     genesis: BlockHash,
-    /// The nodes that were down when it began.
-    down: Vec<usize>,
+    /// When it began.
+    running: Vec<usize>,
     _turn: Turn,
 }
 
 impl<'a> Restore<'a> {
-    pub fn decide(net: &'a Testnet, request: &Request) -> Result<Decision<'a>, Error> {
+    /// Breaks with a question if the user must agree first. Nothing has changed then.
+    pub fn decide(net: &'a Testnet, request: &Request) -> Result<ControlFlow<Reply, Restore<'a>>, Error> {
         let turn = take_directory(net)?;
-        let down = net.status().desired.nodes_that_run(false);
+        let running = net.status().desired.running_nodes();
         net.layout.check()?;
         refuse_foreign_node(net)?;
 
@@ -60,7 +56,7 @@ impl<'a> Restore<'a> {
             return Err(error.with_hint("stop the network with `testnet down`, and restore it then"));
         }
         if let Some(question) = plan.question(request) {
-            return Ok(Decision::Question(question));
+            return Ok(ControlFlow::Break(question));
         }
 
         // The saved hash rates count, unless this network was started with another `--hashrate`.
@@ -78,13 +74,13 @@ impl<'a> Restore<'a> {
         })?;
 
         let genesis = params.genesis_hash();
-        let restore = Restore { net, decided: plan.commit()?, settings, conditions, genesis, down, _turn: turn };
-        Ok(Decision::Decided(Box::new(restore)))
+        let decided = plan.commit()?;
+        Ok(ControlFlow::Continue(Restore { net, decided, settings, conditions, genesis, running, _turn: turn }))
     }
 
     /// Returns when the nodes are linked again. Watchers receive [`Event::Restored`](crate::owner::Event::Restored).
     pub fn finish(self) -> Result<Reply, Error> {
-        let Restore { net, decided, settings, conditions, genesis, down, _turn } = self;
+        let Restore { net, decided, settings, conditions, genesis, running, _turn } = self;
 
         // The nodes need not save what is deleted next.
         net.halt_nodes(|| true);
@@ -96,10 +92,10 @@ impl<'a> Restore<'a> {
         let continued = net.owner.call(move |owner| {
             owner.desired.halt = None;
             for (index, can_start) in can_start.into_iter().enumerate() {
-                let is_wanted = owner.desired.kill(index) || down.contains(&index);
-                if is_wanted && can_start {
-                    owner.desired.restart(index);
-                }
+                // A node that was down before runs again.
+                let is_killed = running.contains(&index) && !owner.desired.nodes[index].runs;
+                owner.desired.restart(index);
+                owner.desired.nodes[index].runs = can_start && !is_killed;
             }
             if is_replaced { owner.continue_restored(&settings, &conditions, genesis) } else { Ok(()) }
         });
@@ -118,7 +114,7 @@ fn take_directory(net: &Testnet) -> Result<Turn, Error> {
     let turn = net.owner.turn(net.layout.dir().to_owned());
     require_running(net)?;
 
-    let running = net.status().desired.nodes_that_run(true);
+    let running = net.status().desired.running_nodes();
     running.into_iter().try_for_each(|index| NodeControl::new(net, index).check_settings())?;
     Ok(turn)
 }

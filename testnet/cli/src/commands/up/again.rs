@@ -56,6 +56,7 @@ pub(super) fn launch(
     }
 }
 
+/// Prints the summary of the network that runs, unless it is not the wanted one.
 fn accept_running(layout: &Layout, args: &UpArgs, running: &Values) -> Result<(), Error> {
     let wanted = typed_values(args);
     if let Some(difference) = difference(&wanted, running) {
@@ -70,7 +71,20 @@ fn accept_running(layout: &Layout, args: &UpArgs, running: &Values) -> Result<()
         };
         return Err(error.with_hint(&hint));
     }
-    summarize(layout, args)
+
+    let report = Report::of_running(layout)?;
+    report.require_answer()?;
+    let page = ControlFile::load(layout)?.map(|file| file.page());
+
+    detach::note("the network already runs");
+    if let Some(page) = page.as_ref().filter(|_| args.open)
+        && let Err(error) = access::open_in_browser(layout, page)
+    {
+        detach::note(&format!("no browser was opened: {error}"));
+    }
+
+    let lines = if args.json { vec![to_json(&report)?] } else { output::summarize(&report, None, page.as_deref()) };
+    detach::release(&lines)
 }
 
 /// An option that is left out agrees with every value, as it means "as last time" for a stopped network.
@@ -85,22 +99,6 @@ fn difference(wanted: &Values, running: &Values) -> Option<String> {
 
 fn ending_option(values: &Values) -> Option<&'static str> {
     ENDING.into_iter().find(|name| values.contains_key(*name))
-}
-
-fn summarize(layout: &Layout, args: &UpArgs) -> Result<(), Error> {
-    let report = Report::of_running(layout)?;
-    report.require_answer()?;
-    let page = ControlFile::load(layout)?.map(|file| file.page());
-
-    detach::note("the network already runs");
-    if let Some(page) = page.as_ref().filter(|_| args.open)
-        && let Err(error) = access::open_in_browser(layout, page)
-    {
-        detach::note(&format!("no browser was opened: {error}"));
-    }
-
-    let lines = if args.json { vec![to_json(&report)?] } else { output::summarize(&report, None, page.as_deref()) };
-    detach::release(&lines)
 }
 
 /// The options of a running network, with the defaults that it has taken.

@@ -14,7 +14,7 @@ use tally_local::testnet::usual_testnet;
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, Layout, PEOPLE, logs};
 use tally_net::network::programs::Program;
-use tally_net::network::wallets::balances;
+use tally_net::network::wallets::{balances, first_balances};
 use tally_net::terminal::{Colours, Screen, Size, clock, print_line, to_json};
 use tally_net::testnet::Testnet;
 use tally_present::human::ShortId;
@@ -147,7 +147,7 @@ impl Output {
             }
             Mode::Json => drop(print_line(&to_json(report)?)),
             Mode::Detaching { json: true, summary } => *summary = vec![to_json(report)?],
-            Mode::Detaching { json: false, summary } => *summary = summarize(report, money(net), page),
+            Mode::Detaching { json: false, summary } => *summary = summarize(report, money(net, report), page),
             Mode::Detached => {}
         }
         Ok(())
@@ -368,7 +368,7 @@ fn first_words(net: &Testnet, report: &Report, room: Option<&ControlRoom>) -> Ve
     };
 
     let mut lines = report.call_lines();
-    lines.extend(money(net));
+    lines.extend(money(net, report));
 
     lines.extend([String::new(), "Try in another terminal:".to_owned()]);
     lines.extend(suggestions.commands().iter().map(|command| format!("  {command}")));
@@ -447,20 +447,23 @@ impl Suggestions<'_> {
 
 /// How much money the people have; `None` if no wallet answers. The miners' money changes with every block, and is not
 /// shown.
-fn money(net: &Testnet) -> Option<String> {
-    let Testnet { layout, programs, settings, .. } = net;
-    let people = net.status().people;
-    let others = people.iter().filter(|person| person.address != settings.miner);
-    let names: Vec<String> = others.map(|person| person.name.clone()).collect();
-    let named = &names[..names.len().min(MAX_NAMES)];
-    let balances = balances(&programs.wallet, layout, named);
-    let known = named.iter().zip(balances).filter_map(|(name, balance)| Some((name, balance?.short())));
+fn money(net: &Testnet, report: &Report) -> Option<String> {
+    let mut people = net.status().people;
+    people.retain(|person| person.address != net.settings.miner);
+    let named = &people[..people.len().min(MAX_NAMES)];
+
+    // The genesis block of an unused chain says it all, and much sooner than the wallets.
+    let is_unused = report.nodes.iter().all(|node| node.height == Some(Height::GENESIS) && node.waiting == Some(0));
+    let balances =
+        if is_unused { first_balances(&net.layout, named) } else { balances(&net.programs.wallet, &net.layout, named) };
+
+    let known = named.iter().zip(balances).filter_map(|(person, balance)| Some((&person.name, balance?.short())));
     let mut parts: Vec<String> = known.map(|(name, amount)| format!("{name} {amount} TALLY")).collect();
     if parts.is_empty() {
         return None;
     }
-    if names.len() > named.len() {
-        parts.push(format!("and {} more people", names.len() - named.len()));
+    if people.len() > named.len() {
+        parts.push(format!("and {} more people", people.len() - named.len()));
     }
     Some(format!("Wallets: {}.", parts.join(", ")))
 }
