@@ -293,7 +293,7 @@ fn clear_killed(layout: &Layout) {
 
 fn remove_unfinished(layout: &Layout) {
     if !files::json_in(&layout.attack()).is_some_and(|record: AttackState| record.race.is_finished()) {
-        // If this fails, the next look tries again.
+        // If this fails, the next attack overwrites it.
         let _ = files::remove_if_there(&layout.attack());
     }
 }

@@ -28,7 +28,7 @@ pub enum Phase {
     /// The attacker's node follows the others, and is then cut off.
     #[default]
     Preparing,
-    /// The honest nodes get the payment. The attacker's node has the other payment of the same coin.
+    /// The honest nodes get the payment. A lecturer may delay this, but it takes no time.
     Paying,
     /// Both sides mine; the merchant waits.
     Mining,

@@ -6,8 +6,8 @@
 //! miners are limited. The attacker's chain reaches the others over the peer protocol, and an honest node gives the
 //! verdict over RPC.
 //!
-//! An attack is a process of its own, and calls the control room about 30 times a second, over one connection. So an
-//! attack from a terminal appears there too, and the network survives its crash.
+//! With `--dir`, an attack is a process of its own, and calls the control room about 30 times a second. If it is killed,
+//! the miners resume, and the control room or the next attack ends her node. Without `--dir`, it owns its network too.
 //!
 //! A module imports only from those above it in this table:
 //!
@@ -50,8 +50,8 @@ pub use screen::AttackScreen;
 /// The five steps of the attack, as in `docs/src/attack.md`. The attacker is Alice, and the merchant is Bob. Before the
 /// first step, her node is a peer of the honest nodes, and has the same chain.
 ///
-/// In a lesson, the race pauses before each phase until the lecturer continues it. One pause is here, and the others
-/// are in the calls that end a phase.
+/// `RaceState::due` decides when to ship, to publish or to give up. In a lesson, the race also waits for the lecturer
+/// before paying, shipping and publishing. The last two waits are in `watch_until_…`.
 fn double_spend(race: &mut Race<'_, '_>) -> Result<Outcome, Error> {
     // 1. The attacker signs two transactions that spend the same coin: one pays the merchant, the other pays herself.
     // Her node disconnects and keeps the second.
@@ -60,8 +60,8 @@ fn double_spend(race: &mut Race<'_, '_>) -> Result<Outcome, Error> {
     race.send_to_attackers_node(&payments.to_attacker)?;
     race.show_odds()?;
 
-    // 2. The honest nodes receive the transaction to the merchant. Her miner starts on the same block as theirs, and
-    // moves up with them until one of their blocks contains that transaction or she finds a block.
+    // 2. The honest nodes receive the transaction to the merchant. Until that is in a block, or she has found one,
+    // she mines on their newest block.
     race.wait_for_lecturer(Phase::Paying)?;
     let common_block = race.copy_honest_chain_to_attacker()?;
     race.send_to_honest_nodes(&payments.to_merchant)?;

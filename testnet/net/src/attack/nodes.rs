@@ -362,7 +362,7 @@ impl Attacker {
 
     /// Her node has nothing to save.
     pub(super) fn stop(&mut self) {
-        self.process.kill();
+        self.process.kill_and_wait();
     }
 
     pub(super) fn link(&self, honest: &Honest) -> Result<(), Error> {

@@ -153,8 +153,8 @@ impl Node {
         }
     }
 
-    /// Returns when the process that it has started is gone.
-    pub fn kill(&mut self) {
+    /// Dropping a child kills it, and waits for its end.
+    pub fn kill_and_wait(&mut self) {
         self.process = None;
     }
 

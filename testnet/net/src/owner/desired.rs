@@ -29,13 +29,13 @@ pub struct Desired {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DesiredNode {
     /// False after `kill`, and after somebody has stopped the node properly.
-    pub runs: bool,
+    pub should_run: bool,
     /// How often it was told to start again. A process from before the last time must end.
     pub restarts: u32,
     /// In H/s, at full speed.
     pub hash_rate: f64,
     /// How often a control has set its rate.
-    pub rate_orders: u32,
+    pub rate_version: u32,
     /// Whether it lacks the network's newest rules. This and the program count from its next start on.
     pub has_old_rules: bool,
     pub own_program: Option<OwnProgram>,
@@ -72,32 +72,32 @@ pub enum Route {
 pub(crate) struct Rate {
     /// In H/s, at the network's speed.
     pub limit: f64,
-    /// A new order reaches the node even if the limit is the same, because the user may have set another one by RPC.
-    pub order: u32,
+    /// A new version reaches the node even if the limit is the same, because the user may have set another one by RPC.
+    pub version: u32,
     pub is_paused: bool,
 }
 
 impl Desired {
     /// Lets a node end as after `kill -9`, and stay down. False if it is down already.
     pub(crate) fn kill(&mut self, node: usize) -> bool {
-        std::mem::replace(&mut self.nodes[node].runs, false)
+        std::mem::replace(&mut self.nodes[node].should_run, false)
     }
 
     /// Gives a node a new process, whether it runs or not.
     pub(crate) fn restart(&mut self, node: usize) {
-        self.nodes[node].runs = true;
+        self.nodes[node].should_run = true;
         self.nodes[node].restarts += 1;
     }
 
     pub(crate) fn set_hash_rate(&mut self, node: usize, hash_rate: f64) {
         self.nodes[node].hash_rate = hash_rate;
-        self.nodes[node].rate_orders += 1;
+        self.nodes[node].rate_version += 1;
     }
 
     pub(crate) fn set_speed(&mut self, speed: f64) {
         self.speed = speed;
         for node in &mut self.nodes {
-            node.rate_orders += 1;
+            node.rate_version += 1;
         }
     }
 
@@ -117,17 +117,12 @@ impl Desired {
     }
 
     pub(crate) fn rate(&self, node: usize) -> Rate {
-        let DesiredNode { hash_rate, rate_orders, .. } = self.nodes[node];
-        Rate { limit: hash_rate * self.speed, order: rate_orders, is_paused: self.is_held_by_attack }
+        let DesiredNode { hash_rate, rate_version, .. } = self.nodes[node];
+        Rate { limit: hash_rate * self.speed, version: rate_version, is_paused: self.is_held_by_attack }
     }
 
-    /// Whether the miner of any node should work, outside of an attack's pause.
-    pub(crate) fn mines(&self) -> bool {
-        self.nodes.iter().any(|node| node.runs && node.hash_rate * self.speed > 0.0)
-    }
-
-    pub(crate) fn running_nodes(&self) -> Vec<usize> {
-        (0..self.nodes.len()).filter(|node| self.nodes[*node].runs).collect()
+    pub(crate) fn wanted_nodes(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|node| self.nodes[*node].should_run).collect()
     }
 
     pub fn cut_links(&self) -> BTreeSet<Link> {
@@ -141,7 +136,9 @@ impl Desired {
     /// The links between nodes that should run, except those that are cut.
     pub(crate) fn open_links(&self) -> Vec<Link> {
         let mut links = Vec::from_iter(self.links.keys().copied());
-        links.retain(|link| !self.links[link].is_cut && self.nodes[link.from].runs && self.nodes[link.to].runs);
+        links.retain(|link| {
+            !self.links[link].is_cut && self.nodes[link.from].should_run && self.nodes[link.to].should_run
+        });
         links
     }
 }

@@ -4,11 +4,11 @@
 //! function [`reconcile`](reconcile::reconcile) says what to do about the difference. After `kill node-2`, for example:
 //!
 //! 1. [`Desired::kill`] notes that the node should not run.
-//! 2. The next round kills its process, and writes `state.json`. The nodes that dial it are told to stop that.
-//! 3. A later round sees that the process has ended, and the control returns. Nothing starts the node until
+//! 2. The next round sends SIGKILL. The round after it tells the nodes that dial it to forget its address.
+//! 3. When the process has ended, a round writes `state.json`, and the control returns. Nothing starts the node until
 //!    [`Desired::restart`] wants it again. After a crash it would still be desired, and would start by itself.
 //!
-//! The owner also pauses the miners for an attack. The attack only holds `pause.lock`, and each round reads that.
+//! Each round also checks whether an attack holds `pause.lock`, and if so pauses the miners.
 //!
 //! The owner never waits for a node or a wallet. Its calls to nodes run in the background. Whatever takes longer is a
 //! job of [`testnet`](crate::testnet), which runs in the thread of its caller.
@@ -52,13 +52,13 @@ pub use handle::Turn;
 pub use publish::{Event, Status};
 
 /// How soon an attack gets its pause. Until then, the attacker may lose a lead that the theory counts as a win.
-const ATTACK_PAUSE: Duration = Duration::from_millis(10);
+const ATTACK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Between two rounds while a node starts or ends, or a survey is near. A request also begins a round.
-const BUSY_PAUSE: Duration = Duration::from_millis(100);
+const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Between two rounds at other times, and between two looks at the people and the logs.
-const IDLE_PAUSE: Duration = Duration::from_millis(500);
+const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How far a network has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -159,7 +159,7 @@ impl Owner {
     pub fn run(mut self) {
         while self.stage != Stage::Ended {
             self.round(Instant::now());
-            if let Ok(request) = self.requests.recv_timeout(self.pause()) {
+            if let Ok(request) = self.requests.recv_timeout(self.interval()) {
                 request(&mut self);
             }
         }
@@ -175,7 +175,7 @@ impl Owner {
         }
 
         if now >= self.housekeeping_at {
-            self.housekeeping_at = now + IDLE_PAUSE;
+            self.housekeeping_at = now + IDLE_INTERVAL;
             self.run_housekeeping();
         }
         self.publish(now);
@@ -183,18 +183,18 @@ impl Owner {
     }
 
     /// The longest time until the next round.
-    fn pause(&self) -> Duration {
-        let is_settled = |node: usize| match self.desired.nodes[node].runs {
+    fn interval(&self) -> Duration {
+        let is_settled = |node: usize| match self.desired.nodes[node].should_run {
             true => self.observed.is_ready(node),
             false => self.observed.nodes[node].process.is_none(),
         };
 
         if is_held(&self.layout.attack_lock()) {
-            ATTACK_PAUSE
+            ATTACK_INTERVAL
         } else if self.surveys.published.is_none() || !(0..self.nodes.len()).all(is_settled) {
-            BUSY_PAUSE
+            BUSY_INTERVAL
         } else {
-            IDLE_PAUSE
+            IDLE_INTERVAL
         }
     }
 

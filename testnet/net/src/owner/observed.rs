@@ -12,8 +12,8 @@ use crate::network::Addresses;
 use crate::nodes::Ending;
 
 /// The pause before a crashed node is started again. It doubles with each start that fails.
-pub(super) const PAUSE: Duration = Duration::from_millis(500);
-pub(super) const MAX_PAUSE: Duration = Duration::from_secs(10);
+pub(super) const RESTART_DELAY: Duration = Duration::from_millis(500);
+pub(super) const MAX_RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// A node that hangs carries out its waiting calls when it continues, in any order. So a call that got no answer is
 /// repeated until this many in a row were answered.
@@ -56,10 +56,10 @@ pub(crate) struct Process {
     pub dials: BTreeMap<String, Told<bool>>,
     /// The rate before the last pause, and the limit that the miner really had. The user may have set that by RPC.
     pub before_pause: Option<(Rate, f64)>,
-    /// Since when a link that it dials is connected although it is cut, or the reverse. By the other node.
+    /// For each peer that it dials: since when the link has been connected although it is cut, or the reverse.
     pub wrong_since: BTreeMap<usize, Instant>,
     /// Whether calls are under way. There is one batch at a time, so they arrive in order.
-    pub is_called: bool,
+    pub is_in_call: bool,
     /// Why the last calls got no answer.
     pub silence: Option<String>,
 }
@@ -164,7 +164,7 @@ impl Observed {
             Report::Ended(ending) => return node.end(&mut desired.nodes[index], ending, now),
             Report::Called => {
                 let process = node.process.as_mut()?;
-                process.is_called = true;
+                process.is_in_call = true;
                 process.wrong_since.retain(|_, since| now < *since + MEND_AFTER);
             }
             Report::Answered { pid, calls, answer } => {
@@ -191,7 +191,7 @@ impl Observed {
     /// Why a node that is ready has not confirmed all that it was told.
     pub fn unconfirmed_calls(&self, node: usize) -> Option<String> {
         let process = self.nodes[node].process.as_ref().filter(|process| process.phase == Phase::Ready)?;
-        process.silence.clone().or_else(|| process.is_called.then(|| "no answer in time".to_owned()))
+        process.silence.clone().or_else(|| process.is_in_call.then(|| "no answer in time".to_owned()))
     }
 
     pub fn is_any_miner_paused(&self) -> bool {
@@ -230,13 +230,13 @@ impl ObservedNode {
 
     fn end(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Option<Notice> {
         match self.process.take()?.phase {
-            Phase::Ending { .. } => (!wanted.runs).then_some(Notice::Killed),
+            Phase::Ending { .. } => (!wanted.should_run).then_some(Notice::Killed),
             Phase::Ready if ending.is_clean => {
-                wanted.runs = false;
+                wanted.should_run = false;
                 self.failure = Some(ending);
                 Some(Notice::Stopped)
             }
-            Phase::Ready => Some(self.crash(ending, PAUSE, now)),
+            Phase::Ready => Some(self.crash(ending, RESTART_DELAY, now)),
             // These were the ports of the last `up`. Another program may have taken one just now.
             Phase::Starting if self.addresses.is_none() && self.next_addresses.take().is_some() => None,
             Phase::Starting => Some(self.fail_start(wanted, ending, now)),
@@ -246,7 +246,7 @@ impl ObservedNode {
     /// The next start takes free ports, because a port may have been the cause. But if a program of the user was, the
     /// node returns to the usual program, at its usual addresses.
     fn fail_start(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Notice {
-        let pause = PAUSE.saturating_mul(1 << self.failed_starts.min(10)).min(MAX_PAUSE);
+        let pause = RESTART_DELAY.saturating_mul(1 << self.failed_starts.min(10)).min(MAX_RESTART_DELAY);
 
         if !ending.has_lost_port && wanted.own_program.take().is_some() {
             self.failed_starts = 0;
@@ -275,7 +275,7 @@ impl Process {
             dials: BTreeMap::new(),
             before_pause: None,
             wrong_since: BTreeMap::new(),
-            is_called: false,
+            is_in_call: false,
             silence: None,
         }
     }
@@ -285,7 +285,7 @@ impl Process {
         if let Ok(Some(limit)) = answer {
             self.before_pause = Some((self.rate.value, limit));
         }
-        self.is_called = false;
+        self.is_in_call = false;
         self.silence = answer.err();
 
         for call in calls {

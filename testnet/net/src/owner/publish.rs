@@ -99,10 +99,14 @@ impl Owner {
 
     fn mining(&self) -> Mining {
         let Desired { speed, is_held_by_attack, .. } = self.desired;
-        let accepts_miners =
-            self.nodes.iter().zip(&self.desired.nodes).any(|(node, wanted)| wanted.runs && node.plan.stratum.is_some());
+        let mines = self.desired.nodes.iter().any(|node| node.should_run && node.hash_rate * speed > 0.0);
+        let accepts_miners = self
+            .nodes
+            .iter()
+            .zip(&self.desired.nodes)
+            .any(|(node, wanted)| wanted.should_run && node.plan.stratum.is_some());
 
-        match self.desired.mines() {
+        match mines {
             // An attack's pause lasts until the last miner has resumed.
             _ if is_held_by_attack || self.observed.is_any_miner_paused() => Mining::HeldByAttack,
             true if speed < 1.0 => Mining::Slowed { percent: whole((speed * 100.0).round()) },

@@ -16,7 +16,7 @@ pub(super) const STOP_LIMIT: Duration = Duration::from_secs(10);
 /// Something to do with the node that has this index.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Effect {
-    Start(usize, Start),
+    Start(usize, Box<Start>),
     End(usize, End),
     Call(usize, Vec<Call>),
 }
@@ -28,11 +28,11 @@ pub(crate) fn reconcile(desired: &Desired, observed: &Observed, now: Instant) ->
 
 fn next_effect(desired: &Desired, observed: &Observed, node: usize, now: Instant) -> Option<Effect> {
     let Some(process) = &observed.nodes[node].process else {
-        return next_start(desired, observed, node, now).map(|start| Effect::Start(node, start));
+        return next_start(desired, observed, node, now).map(|start| Effect::Start(node, Box::new(start)));
     };
 
     let is_outdated = observed.nodes[node].restarts != desired.nodes[node].restarts;
-    let must_die = !desired.nodes[node].runs || desired.halt == Some(End::Kill);
+    let must_die = !desired.nodes[node].should_run || desired.halt == Some(End::Kill);
     match process.phase {
         Phase::Ending { how: End::Kill, .. } => None,
         _ if must_die => Some(Effect::End(node, End::Kill)),
@@ -40,7 +40,7 @@ fn next_effect(desired: &Desired, observed: &Observed, node: usize, now: Instant
         // It has nothing to save, and may be a program that hangs.
         Phase::Starting if is_outdated => Some(Effect::End(node, End::Kill)),
         _ if is_outdated || desired.halt.is_some() => Some(Effect::End(node, End::Ask)),
-        Phase::Ready if !process.is_called => {
+        Phase::Ready if !process.is_in_call => {
             let calls = next_calls(desired, observed, node, process, now);
             (!calls.is_empty()).then_some(Effect::Call(node, calls))
         }
@@ -55,7 +55,7 @@ fn next_start(desired: &Desired, observed: &Observed, node: usize, now: Instant)
 
     // A control does not wait for the pause after a crash.
     let is_due = seen.restarts != wanted.restarts || seen.retry_at.is_none_or(|retry_at| now >= retry_at);
-    if !wanted.runs || !is_due || desired.halt.is_some() {
+    if !wanted.should_run || !is_due || desired.halt.is_some() {
         return None;
     }
 
@@ -69,7 +69,7 @@ fn next_start(desired: &Desired, observed: &Observed, node: usize, now: Instant)
     })
 }
 
-/// A node is told only what has changed since it was told last. So whatever the user has changed by RPC stays.
+/// A node is told only what has changed since it was told last. So a limit that the user sets by RPC stays.
 fn next_calls(desired: &Desired, observed: &Observed, node: usize, process: &Process, now: Instant) -> Vec<Call> {
     let mut calls = calls_for_miner(desired.rate(node), process, now);
 
@@ -101,7 +101,7 @@ fn next_calls(desired: &Desired, observed: &Observed, node: usize, process: &Pro
     [calls, connects].concat()
 }
 
-/// After an attack's pause, a miner gets back the limit that it really had.
+/// After an attack's pause, a miner gets back the limit that it had before, unless a control has set another.
 fn calls_for_miner(rate: Rate, process: &Process, now: Instant) -> Vec<Call> {
     if !process.rate.needs(&rate, now) {
         return Vec::new();
@@ -123,7 +123,7 @@ fn calls_for_miner(rate: Rate, process: &Process, now: Instant) -> Vec<Call> {
     vec![Call::SetLimit { limit, rate }]
 }
 
-/// What the node at the beginning of a link dials. A peer that is not ready is dropped, and dialled when it is.
+/// The address that `link.from` dials. `None` while `link.to` is not ready, which makes the dialler forget it.
 fn address_of(link: &Link, route: Route, observed: &Observed) -> Option<String> {
     let peer = &observed.nodes[link.to];
     match route {

@@ -15,9 +15,9 @@ use tally_primitives::params::Params;
 use tally_process::system::{End, signal};
 use tally_testnet_core::topology::node_name;
 
-use super::observed::{MAX_PAUSE, PAUSE};
+use super::observed::{MAX_RESTART_DELAY, RESTART_DELAY};
 use super::reconcile::STOP_LIMIT;
-use super::{Claim, Event, IDLE_PAUSE, Owner, Stage};
+use super::{Claim, Event, IDLE_INTERVAL, Owner, Stage};
 use crate::files::{Layout, logs};
 use crate::network::{Settings, State};
 use crate::nodes::{Plan, our_processes};
@@ -62,7 +62,7 @@ impl Fixture {
         let plans = (0..nodes.into()).map(plan).collect();
         let mut owner = Owner::new(claim, settings, 1, plans, None);
         owner.desired.links.clear();
-        owner.desired.nodes.iter_mut().for_each(|node| node.runs = true);
+        owner.desired.nodes.iter_mut().for_each(|node| node.should_run = true);
 
         let events = owner.watch();
         let fixture = Fixture { owner, events, ahead: Duration::ZERO, layout, program, _dir: dir };
@@ -137,7 +137,7 @@ impl Fixture {
 
     #[track_caller]
     fn assert_stays_down(&mut self) {
-        self.round(MAX_PAUSE);
+        self.round(MAX_RESTART_DELAY);
         assert_eq!(self.pid(0), None);
         assert_eq!(self.notice(), None);
     }
@@ -203,7 +203,7 @@ fn a_crashed_node_restarts_at_its_old_address() {
         fixture.crash();
         assert_eq!(fixture.pid(0), None);
 
-        fixture.expect_notice(PAUSE, "node-1 runs again");
+        fixture.expect_notice(RESTART_DELAY, "node-1 runs again");
         assert_ne!(fixture.pid(0), old);
         assert_eq!(fixture.starts("node-1").len(), 1 + round);
     }
@@ -258,7 +258,7 @@ fn failed_starts_pause_longer_and_change_the_port() {
     fixture.crash();
 
     for seconds in ["0.5", "1", "2", "4", "8", "10"] {
-        let notice = fixture.next_notice(MAX_PAUSE);
+        let notice = fixture.next_notice(MAX_RESTART_DELAY);
         assert!(
             notice.starts_with(&format!("node-1 ended with exit code 1; it starts again in {seconds} s\n")),
             "{notice}"
@@ -268,11 +268,11 @@ fn failed_starts_pause_longer_and_change_the_port() {
     assert_eq!(fixture.starts("node-1")[1..3], ["127.0.0.1:4242", "127.0.0.1:0"]);
 
     fs::remove_file(&fixture.program).unwrap();
-    fixture.expect_notice(MAX_PAUSE, "node-1 did not start: cannot start ");
+    fixture.expect_notice(MAX_RESTART_DELAY, "node-1 did not start: cannot start ");
 
     symlink(SCRIPTED, &fixture.program).unwrap();
     fixture.set_script(GOOD);
-    fixture.expect_notice(MAX_PAUSE, "node-1 runs again");
+    fixture.expect_notice(MAX_RESTART_DELAY, "node-1 runs again");
 }
 
 #[test]
@@ -288,7 +288,7 @@ fn a_manually_started_node_is_adopted() {
         thread::yield_now();
     }
 
-    fixture.expect_notice(MAX_PAUSE, &format!("node-1 was started by another program (pid {})", manual.id()));
+    fixture.expect_notice(MAX_RESTART_DELAY, &format!("node-1 was started by another program (pid {})", manual.id()));
     fixture.expect_notice(Duration::ZERO, "node-1 runs again");
     assert_eq!(fixture.pid(0), Some(manual.id()));
 
@@ -309,7 +309,7 @@ fn the_node_of_a_later_network_is_not_adopted() {
         thread::yield_now();
     }
 
-    fixture.expect_notice(MAX_PAUSE, "node-1 did not start");
+    fixture.expect_notice(MAX_RESTART_DELAY, "node-1 did not start");
     later.kill().unwrap();
     later.wait().unwrap();
 }
@@ -344,7 +344,7 @@ fn logs_rotate_while_nodes_run() {
     for path in &paths {
         fs::File::create(path).and_then(|log| log.set_len(9 << 20)).unwrap();
     }
-    fixture.round(IDLE_PAUSE);
+    fixture.round(IDLE_INTERVAL);
 
     for path in paths {
         let sizes = [logs::old_path(&path), path].map(|file| file.metadata().unwrap().len());

@@ -107,7 +107,7 @@ impl Testnet {
         let mut owner = Owner::new(claim, settings.clone(), params.spacing_seconds, plans, homes);
         owner.continue_from(&settings, &conditions)?;
         for index in startable_nodes(&layout, &settings, note)? {
-            owner.desired.nodes[index].runs = true;
+            owner.desired.nodes[index].should_run = true;
         }
         owner.start_nodes()?;
         replacement::forget(&layout)?;

@@ -142,7 +142,7 @@ impl<'a> NodeControl<'a> {
         let mut wait = Wait::start();
         let is_over = || {
             let status = self.net.status();
-            (!status.desired.nodes[self.index].runs || status.observed.is_ready(self.index)).then_some(status)
+            (!status.desired.nodes[self.index].should_run || status.observed.is_ready(self.index)).then_some(status)
         };
 
         let status = loop {
@@ -158,7 +158,7 @@ impl<'a> NodeControl<'a> {
                     .into());
             }
         };
-        if !status.desired.nodes[self.index].runs {
+        if !status.desired.nodes[self.index].should_run {
             return Ok(None);
         }
 

@@ -35,7 +35,7 @@ impl NodeControl<'_> {
         self.export_blocks(&|| net.is_stopping());
         let failure = match self.switch_program(own) {
             // The program hangs.
-            Err(error) if own_program && self.desired().runs && !net.is_stopping() => {
+            Err(error) if own_program && self.desired().should_run && !net.is_stopping() => {
                 self.switch_program(None)?;
                 Some(error)
             }

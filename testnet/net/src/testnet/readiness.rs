@@ -48,7 +48,7 @@ fn readiness(desired: &Desired, survey: &Survey) -> Readiness {
     }
     links.retain(|link| can_connect(link, survey));
 
-    let nodes = desired.running_nodes();
+    let nodes = desired.wanted_nodes();
     let shortfall = |what: &str, is_fine: &dyn Fn(usize) -> bool| {
         let fine = nodes.iter().filter(|node| is_fine(**node)).count();
         (fine < nodes.len()).then(|| format!("{fine} of {} nodes {what}", nodes.len()))
@@ -87,7 +87,7 @@ impl Testnet {
     /// The first half of [`Testnet::wait_until_ready`], for a caller that has work to do in between: waits until all
     /// nodes answer, and points the wallets to them.
     pub fn wait_for_nodes(&self, interrupts: &Interrupts, progress: &mut dyn FnMut(&str)) -> Result<(), Error> {
-        let started = self.status().desired.running_nodes();
+        let started = self.status().desired.wanted_nodes();
         let mut wait = Wait::start();
         loop {
             // A node that ends before it was ever ready would end again.

@@ -45,7 +45,7 @@ impl<'a> Restore<'a> {
     /// Breaks with a question if the user must agree first. Nothing has changed then.
     pub fn decide(net: &'a Testnet, request: &Request) -> Result<ControlFlow<Reply, Restore<'a>>, Error> {
         let turn = take_directory(net)?;
-        let running = net.status().desired.running_nodes();
+        let running = net.status().desired.wanted_nodes();
         net.layout.check()?;
         refuse_foreign_node(net)?;
 
@@ -93,9 +93,9 @@ impl<'a> Restore<'a> {
             owner.desired.halt = None;
             for (index, can_start) in can_start.into_iter().enumerate() {
                 // A node that was down before runs again.
-                let is_killed = running.contains(&index) && !owner.desired.nodes[index].runs;
+                let is_killed = running.contains(&index) && !owner.desired.nodes[index].should_run;
                 owner.desired.restart(index);
-                owner.desired.nodes[index].runs = can_start && !is_killed;
+                owner.desired.nodes[index].should_run = can_start && !is_killed;
             }
             if is_replaced { owner.continue_restored(&settings, &conditions, genesis) } else { Ok(()) }
         });
@@ -114,7 +114,7 @@ fn take_directory(net: &Testnet) -> Result<Turn, Error> {
     let turn = net.owner.turn(net.layout.dir().to_owned());
     require_running(net)?;
 
-    let running = net.status().desired.running_nodes();
+    let running = net.status().desired.wanted_nodes();
     running.into_iter().try_for_each(|index| NodeControl::new(net, index).check_settings())?;
     Ok(turn)
 }

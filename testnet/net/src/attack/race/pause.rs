@@ -3,9 +3,9 @@
 //! The odds assume that publishing takes no time, and that nobody stops to read. Without a pause, the attacker could
 //! lose after she has won, and the bill would miss blocks.
 //!
-//! The attack holds a lock, and the [owner](crate::owner) of the network pauses their miners for as long. A lock needs no
-//! control room. The attacker uses her node's own miner, which stops and starts within milliseconds of theirs. A
-//! separate process would not. Mining has no memory, so the length of a pause favours neither side.
+//! While the attack holds `pause.lock`, the network's [owner](crate::owner) pauses the honest miners. This needs no
+//! control room, and the system frees the lock if the attack is killed. The attack pauses the attacker's miner itself,
+//! within milliseconds of the others. Mining has no memory, so the length of a pause favours neither side.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use super::{AttackContext, POLL_EVERY, Race};
 use crate::files::{Error, Kind, Layout};
 use crate::network::State;
 
-/// How long the owner may take to pause or resume. After that the race goes on without it.
+/// After this time, the race goes on without a pause. For the end of a pause, it warns and keeps waiting.
 const OWNER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Short, because in this time only one side mines.
@@ -30,7 +30,7 @@ const QUIET: Duration = Duration::from_millis(200);
 const RELAY_LIMIT: Duration = Duration::from_secs(3);
 
 impl Race<'_, '_> {
-    /// Returns when both branches stand still.
+    /// Returns when both branches stand still, or when the time is over.
     pub(super) fn pause_miners(&mut self) -> Result<(), Error> {
         if self.pause_lock.is_some() {
             return Ok(());

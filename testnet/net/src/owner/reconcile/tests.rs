@@ -9,9 +9,8 @@ use tally_process::system::End;
 use tally_testnet_core::topology::Link;
 
 use super::{Effect, STOP_LIMIT};
-use crate::nodes::Start;
 use crate::owner::desired::{Desired, Route};
-use crate::owner::observed::{Call, MEND_AFTER, PAUSE};
+use crate::owner::observed::{Call, MEND_AFTER, RESTART_DELAY};
 use model::{HASH_RATE, World};
 
 const LINK: Link = Link { from: 1, to: 0 };
@@ -27,9 +26,7 @@ fn describe(effects: &[Effect]) -> Vec<String> {
         Call::Redial { address } => format!("redial {address}"),
     };
     let effect = |effect: &Effect| match effect {
-        Effect::Start(node, Start { limit, ahead_seconds, .. }) => {
-            format!("{node}: start, {limit} H/s, date {ahead_seconds}")
-        }
+        Effect::Start(node, start) => format!("{node}: start, {} H/s, date {}", start.limit, start.ahead_seconds),
         Effect::End(node, how) => format!("{node}: {how:?}"),
         Effect::Call(node, calls) => format!("{node}: {}", Vec::from_iter(calls.iter().map(call)).join(", ")),
     };
@@ -41,7 +38,7 @@ fn each_control_has_its_effects() {
     type Control = fn(&mut Desired);
     let table: [(&str, Control, &[&str]); 10] = [
         ("nothing", |_| {}, &[]),
-        ("kill", |desired| desired.nodes[1].runs = false, &["1: Kill"]),
+        ("kill", |desired| desired.nodes[1].should_run = false, &["1: Kill"]),
         ("restart", |desired| desired.restart(0), &["0: Ask"]),
         ("save", |desired| desired.halt = Some(End::Ask), &["0: Ask", "1: Ask"]),
         ("restore", |desired| desired.halt = Some(End::Kill), &["0: Kill", "1: Kill"]),
@@ -75,7 +72,7 @@ fn a_crashed_node_returns_as_it_is_desired_now() {
     world.desired.is_held_by_attack = true;
     assert_eq!(describe(&world.round(Duration::ZERO)), ["1: ask, limit 0, date 7, disconnect 127.0.0.1:1000"]);
 
-    assert_eq!(describe(&world.round(PAUSE)), ["0: start, 0 H/s, date 7"]);
+    assert_eq!(describe(&world.round(RESTART_DELAY)), ["0: start, 0 H/s, date 7"]);
     assert_eq!(describe(&world.round(Duration::ZERO)), ["1: connect 127.0.0.1:1000"]);
 }
 

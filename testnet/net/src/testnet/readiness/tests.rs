@@ -23,7 +23,7 @@ fn at(tip: u8) -> Option<Health> {
 
 fn all_running(count: usize) -> Desired {
     Desired {
-        nodes: vec![DesiredNode { runs: true, ..DesiredNode::default() }; count],
+        nodes: vec![DesiredNode { should_run: true, ..DesiredNode::default() }; count],
         links: links(count).into_iter().map(|link| (link, DesiredLink::default())).collect(),
         ..Desired::default()
     }

@@ -11,7 +11,7 @@ use tally_testnet_core::topology::{self, Link};
 use crate::network::Addresses;
 use crate::nodes::{Ending, Start};
 use crate::owner::desired::{Desired, DesiredLink, DesiredNode, Route};
-use crate::owner::observed::{Call, MAX_PAUSE, Observed, ObservedNode, REPEAT_EVERY, Report};
+use crate::owner::observed::{Call, MAX_RESTART_DELAY, Observed, ObservedNode, REPEAT_EVERY, Report};
 use crate::owner::reconcile::{Effect, reconcile};
 
 pub const HASH_RATE: f64 = 100.0;
@@ -51,7 +51,7 @@ impl World {
     /// No node has started yet.
     pub fn new(count: usize, seed: u64) -> World {
         let desired = Desired {
-            nodes: vec![DesiredNode { runs: true, hash_rate: HASH_RATE, ..DesiredNode::default() }; count],
+            nodes: vec![DesiredNode { should_run: true, hash_rate: HASH_RATE, ..DesiredNode::default() }; count],
             links: topology::links(count).into_iter().map(|link| (link, DesiredLink::default())).collect(),
             speed: 1.0,
             ..Desired::default()
@@ -106,7 +106,7 @@ impl World {
         let mut quiet = Duration::ZERO;
         for _ in 0..200 {
             quiet = if self.round(REPEAT_EVERY).is_empty() { quiet + REPEAT_EVERY } else { Duration::ZERO };
-            if quiet > MAX_PAUSE + REPEAT_EVERY {
+            if quiet > MAX_RESTART_DELAY + REPEAT_EVERY {
                 return;
             }
         }
@@ -242,7 +242,9 @@ impl World {
 
     fn difference_of(&self, node: usize) -> Option<String> {
         let wanted = &self.desired.nodes[node];
-        let Some(process) = &self.nodes[node].process else { return wanted.runs.then(|| "it is down".to_owned()) };
+        let Some(process) = &self.nodes[node].process else {
+            return wanted.should_run.then(|| "it is down".to_owned());
+        };
 
         let limit = if self.desired.is_held_by_attack { 0.0 } else { wanted.hash_rate * self.desired.speed };
         let own_links = self.desired.open_links().into_iter().filter(|link| link.from == node);
@@ -251,7 +253,7 @@ impl World {
             _ => Some(self.nodes[link.to].process.as_ref()?.listen.to_string()),
         }));
 
-        let expected = (wanted.runs, wanted.restarts, limit, self.desired.ahead_seconds, &dials);
+        let expected = (wanted.should_run, wanted.restarts, limit, self.desired.ahead_seconds, &dials);
         let actual = (true, process.restarts, process.limit, process.ahead_seconds, &process.dials);
         (actual != expected).then(|| format!("{actual:?}, and not {expected:?}"))
     }
