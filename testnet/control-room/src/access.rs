@@ -249,8 +249,8 @@ pub fn look(layout: &Layout) -> Result<Snapshot, Error> {
 pub fn of_running(layout: &Layout) -> Result<ControlFile, Error> {
     layout.require_running()?;
 
-    // An `up` opens its room before it names its options, and closes it after it has withdrawn them.
-    let is_ready = Holder::load(layout).is_some_and(|holder| holder.options.is_some());
+    // An `up` names its options only while its room is open. A program that uses the library has no holder.
+    let is_ready = Holder::load(layout).map_or(layout.state().exists(), |holder| holder.options.is_some());
     let dir = layout.dir().to_owned();
     ControlFile::load(layout)?.ok_or(if is_ready { Error::NoControls { dir } } else { Error::Busy { dir } })
 }

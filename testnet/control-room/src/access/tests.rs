@@ -1,4 +1,9 @@
-use super::{ControlFile, for_others, leads_to};
+use std::time::Duration;
+
+use tally_net::files::holder::Holder;
+use tally_net::files::{Error, Layout};
+
+use super::{ControlFile, for_others, leads_to, of_running};
 
 #[test]
 fn the_file_leads_to_the_page_with_its_token() {
@@ -35,4 +40,18 @@ fn only_a_codespace_has_a_forwarded_host() {
 
     assert_eq!(super::codespace_host(8080, codespace).as_deref(), Some("red-fox-8080.forward.example"));
     assert_eq!(super::codespace_host(8080, |_| None), None);
+}
+
+#[test]
+fn a_busy_directory_is_not_blamed_on_no_web() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Layout::create(Some(dir.path())).expect("a layout");
+    let _lock = layout.lock(Duration::ZERO).expect("nobody else has it");
+    assert!(matches!(of_running(&layout), Err(Error::Busy { .. })), "a restore holds the lock");
+
+    Holder::save(&layout, None).expect("written");
+    assert!(matches!(of_running(&layout), Err(Error::Busy { .. })), "an `up` is starting");
+
+    Holder::save(&layout, Some([("--no-web".to_owned(), String::new())].into())).expect("written");
+    assert!(matches!(of_running(&layout), Err(Error::NoControls { .. })));
 }

@@ -123,4 +123,4 @@ fn data_dir_in(words: &[String]) -> Option<String> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -65,7 +65,7 @@ impl Owner {
 }
 
 /// Returns the answer to [`Call::AskLimit`]. Fails if the node does not answer.
-fn make_calls(client: &Client, calls: &[Call]) -> Result<Option<f64>, ClientError> {
+pub(super) fn make_calls(client: &Client, calls: &[Call]) -> Result<Option<f64>, ClientError> {
     let mut own_limit = None;
     for call in calls {
         let answer = match call {

@@ -109,11 +109,8 @@ fn calls_for_miner(rate: Rate, process: &Process, now: Instant) -> Vec<Call> {
 
     if rate.is_paused {
         let has_own_limit = !process.rate.value.is_paused && !process.rate.is_in_doubt();
-        return has_own_limit
-            .then_some(Call::AskLimit)
-            .into_iter()
-            .chain([Call::SetLimit { limit: 0.0, rate }])
-            .collect();
+        let pause = Call::SetLimit { limit: 0.0, rate };
+        return if has_own_limit { vec![Call::AskLimit, pause] } else { vec![pause] };
     }
 
     let limit = match process.before_pause {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -13,13 +14,17 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::params::Params;
 use tally_process::system::{End, signal};
+use tally_rpc::client::{Auth, Client};
+use tally_rpc::error::{IN_WARMUP, MISC_ERROR};
 use tally_testnet_core::topology::node_name;
 
-use super::observed::{MAX_RESTART_DELAY, RESTART_DELAY};
+use super::effects::make_calls;
+use super::observed::{Call, MAX_RESTART_DELAY, RESTART_DELAY};
 use super::reconcile::STOP_LIMIT;
 use super::{Claim, Event, IDLE_INTERVAL, Owner, Stage};
 use crate::files::{Layout, logs};
 use crate::network::{Settings, State};
+use crate::nodes::processes::tests::answer_once;
 use crate::nodes::{Plan, our_processes};
 
 /// Writes `node.json`, then waits for as long as the tests run. Removes the file when asked to end.
@@ -396,4 +401,17 @@ fn jobs_with_one_path_take_turns() {
 
     handle.send(|owner| owner.stage = Stage::Ended);
     thread.join().unwrap();
+}
+
+#[test]
+fn only_a_refusal_during_a_repair_is_repeated() {
+    for (code, is_final) in [(MISC_ERROR, true), (IN_WARMUP, false)] {
+        let node = TcpListener::bind("127.0.0.1:0").unwrap();
+        let client = Client::new(node.local_addr().unwrap().to_string(), Auth::None);
+        let refusal = format!(r#""error":{{"code":{code},"message":"no"}}"#);
+
+        let answering = thread::spawn(move || answer_once(&node, &refusal));
+        assert_eq!(make_calls(&client, &[Call::SetDate { ahead_seconds: 1 }]).is_ok(), is_final, "{code}");
+        assert_eq!(answering.join().unwrap(), "setclockahead");
+    }
 }

@@ -54,19 +54,19 @@ fn only_the_very_node_is_stopped_over_rpc() {
         .expect("written");
     assert!(!stop_over_rpc(&layout, "node-1", 8), "the file is another process's");
 
-    let answering = thread::spawn(move || answer_once(&node));
+    let answering = thread::spawn(move || answer_once(&node, r#""result":"stopping""#));
     assert!(stop_over_rpc(&layout, "node-1", 7));
     assert_eq!(answering.join().expect("it has answered"), "stop");
 }
 
-/// Answers one RPC call, and returns its method.
-fn answer_once(node: &TcpListener) -> String {
+/// Answers one RPC call with this field, and returns its method.
+pub(crate) fn answer_once(node: &TcpListener, outcome: &str) -> String {
     let mut stream = BufReader::new(node.accept().expect("a client").0);
     let head: Vec<String> = (&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
     let length = head.iter().find_map(|line| line.to_lowercase().strip_prefix("content-length: ")?.parse().ok());
     let call: serde_json::Value = serde_json::from_reader((&mut stream).take(length.expect("a body"))).expect("JSON");
 
-    let body = format!(r#"{{"jsonrpc":"2.0","id":{},"result":"stopping"}}"#, call["id"]);
+    let body = format!(r#"{{"jsonrpc":"2.0","id":{},{outcome}}}"#, call["id"]);
     write!(stream.get_mut(), "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len()).expect("written");
     call["method"].as_str().unwrap_or_default().to_owned()
 }
