@@ -13,7 +13,7 @@
 //! The owner never waits for a node or a wallet. Its calls to nodes run in the background. Whatever takes longer is a
 //! job of [`testnet`](crate::testnet), which runs in the thread of its caller.
 //!
-//! Read [`desired`], [`observed`] and [`reconcile`] first: they have no I/O. [`effects`] carries out what they decide,
+//! Read [`desired`], [`observed`] and [`mod@reconcile`] first: they have no I/O. [`effects`] carries out what they decide,
 //! [`surveys`] has the observer ask the nodes, [`handle`] takes requests, and [`publish`] tells others.
 
 mod claim;

@@ -416,10 +416,16 @@ fn a_text_too_long_for_relays_is_not_sent() {
     assert!(network.len() > frames::MAX_TEXT_BYTES, "{}", network.len());
 
     let relay = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let class = Class::quiet(dir.path(), &["--relay", &format!("http://{}", relay.local_addr().expect("an address"))]);
-    let (stream, _) = relay.accept().expect("the class calls");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
-    let mut socket = tungstenite::accept(stream).expect("a WebSocket");
+    let url = format!("http://{}", relay.local_addr().expect("an address"));
+    // The class calls before its network is ready, and hangs up if nobody answers.
+    let answering = std::thread::spawn(move || {
+        let (stream, _) = relay.accept().expect("the class calls");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a limit");
+        tungstenite::accept(stream).expect("a WebSocket")
+    });
+    let class = Class::quiet(dir.path(), &["--relay", &url]);
+    let mut socket = answering.join().expect("the relay answers");
+
     for what in [Relayed::Came, Relayed::Text(hello("Mia").to_string().into())] {
         socket.send(Message::binary(what.pack(7))).expect("it is connected");
     }
