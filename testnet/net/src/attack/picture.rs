@@ -229,7 +229,8 @@ fn merchant(race: &RaceState) -> String {
 }
 
 fn attacker(race: &RaceState) -> String {
-    let (own, others) = (race.attacker_blocks(), race.honest_blocks());
+    let own = race.attacker_blocks();
+    let others = race.honest_blocks();
     let lead = match own.cmp(&others) {
         std::cmp::Ordering::Greater => format!("{} ahead", counted(own - others, "block")),
         std::cmp::Ordering::Equal => "level".to_owned(),

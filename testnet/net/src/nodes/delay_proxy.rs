@@ -106,7 +106,9 @@ impl DelayProxy {
         lock(&self.connections).push(Arc::downgrade(&greeting));
         for (from, to) in [(near.try_clone()?, far.try_clone()?), (far, near)] {
             let (send, receive) = sync_channel(MOST_PIECES);
-            let (proxy, greeting, source) = (Arc::clone(self), Arc::clone(&greeting), from.try_clone()?);
+            let proxy = Arc::clone(self);
+            let greeting = Arc::clone(&greeting);
+            let source = from.try_clone()?;
             threads::spawn("proxy-read", move || read(source, &greeting, &send))?;
             threads::spawn("proxy-write", move || {
                 // An error means that the receiver is gone.
