@@ -35,6 +35,7 @@ use std::time::{Duration, Instant};
 
 use tally_primitives::hash::BlockHash;
 use tally_process::files::is_held;
+use tally_process::system::End;
 use tally_testnet_core::topology::{self, Link, node_name};
 
 use crate::files::{Error, Layout, logs, save_json};
@@ -60,7 +61,7 @@ const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 /// Between two rounds at other times, and between two looks at the people and the logs.
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How far a network has come.
+/// The stages of a network, from its start to its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
     /// Not all nodes have addresses yet, so the wallets cannot learn them.
@@ -77,6 +78,8 @@ pub(crate) struct Owner {
     pub desired: Desired,
     observed: Observed,
     pub stage: Stage,
+    /// Whether a restore is replacing the files.
+    is_restoring: bool,
     nodes: Vec<Node>,
     proxies: BTreeMap<Link, Arc<DelayProxy>>,
     homes: Option<Homes>,
@@ -124,6 +127,7 @@ impl Owner {
             desired,
             observed: Observed { nodes: plans.iter().map(observe).collect() },
             stage: Stage::Starting,
+            is_restoring: false,
             nodes: plans.into_iter().map(|plan| Node::new(&layout, plan)).collect(),
             proxies: BTreeMap::new(),
             homes,
@@ -267,22 +271,34 @@ impl Owner {
         self.claim.take()
     }
 
-    /// Call this when a restore has replaced the files, and before the nodes start.
-    pub fn continue_restored(
+    /// Kills all nodes, and makes a saved network the desired one. So later controls apply to that network.
+    pub fn begin_restore(
         &mut self,
-        settings: &Settings,
+        saved: &Settings,
         conditions: &Conditions,
         genesis: BlockHash,
     ) -> Result<(), Error> {
+        self.is_restoring = true;
+        self.desired.halt = Some(End::Kill);
+        for index in 0..self.nodes.len() {
+            self.desired.restart(index);
+        }
+
         // A program of the user stays, and gets a checkpoint of the restored chain.
         for own in self.desired.nodes.iter_mut().filter_map(|node| node.own_program.as_mut()) {
             own.since = genesis;
         }
-        let continued = self.continue_from(settings, conditions);
+        self.continue_from(saved, conditions)
+    }
+
+    /// Lets the nodes start from the replaced files. A `mine` that was still running may have moved the saved date.
+    pub fn finish_restore(&mut self, saved_ahead_seconds: u32) {
+        self.is_restoring = false;
+        self.desired.halt = None;
+        self.desired.ahead_seconds = saved_ahead_seconds;
 
         self.read_people();
         self.tell_watchers(&Event::Restored(Arc::new(self.status())));
-        continued
     }
 
     /// Sets how long messages take over a link. From its first delay on, a link leads through a proxy.

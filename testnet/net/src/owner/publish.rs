@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Instant;
 
-use tally_process::system::End;
 use tally_testnet_core::answer::Obstacles;
 use tally_testnet_core::languages::LocalizedMessage;
 use tally_testnet_core::state::Mining;
@@ -167,10 +166,7 @@ impl Owner {
     /// Saves what the next `up` continues with: the date, and which nodes have the old rules.
     pub fn write_settings(&self) -> Result<(), Error> {
         self.layout.require_in_place()?;
-
-        // A restore replaces this file.
-        let is_restoring = self.desired.halt == Some(End::Kill) && self.stage != Stage::Stopping;
-        let Some(mut settings) = Settings::load(&self.layout)?.filter(|_| !is_restoring) else { return Ok(()) };
+        let Some(mut settings) = Settings::load(&self.layout)?.filter(|_| !self.is_restoring) else { return Ok(()) };
 
         settings.clock_ahead_seconds = settings.clock_ahead_seconds.max(self.desired.ahead_seconds);
         settings.old_rules.retain(|index| self.desired.nodes.get(*index).is_none_or(|node| node.has_old_rules));

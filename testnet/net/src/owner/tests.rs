@@ -11,7 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use tally_primitives::address::Address;
-use tally_primitives::hash::LockHash;
+use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
 use tally_process::system::{End, signal};
 use tally_rpc::client::{Auth, Client};
@@ -23,7 +23,7 @@ use super::observed::{Call, MAX_RESTART_DELAY, RESTART_DELAY};
 use super::reconcile::STOP_LIMIT;
 use super::{Claim, Event, IDLE_INTERVAL, Owner, Stage};
 use crate::files::{Layout, logs};
-use crate::network::{Settings, State};
+use crate::network::{Conditions, Settings, State};
 use crate::nodes::processes::tests::answer_once;
 use crate::nodes::{Plan, our_processes};
 
@@ -379,6 +379,26 @@ fn files_and_watchers_know_a_change_before_its_answer() {
 
     handle.send(|owner| owner.stage = Stage::Ended);
     thread.join().unwrap();
+}
+
+#[test]
+fn controls_during_a_restore_apply_to_the_restored_network() {
+    let mut fixture = Fixture::start(GOOD, 3);
+    fixture.owner.desired.kill(0);
+    let saved = Settings { clock_ahead_seconds: 60, ..settings(3) };
+    let conditions = Conditions { hashrates: vec![10.0; 3], ..Conditions::of_stopped(&saved) };
+
+    fixture.owner.begin_restore(&saved, &conditions, BlockHash::default()).unwrap();
+    fixture.owner.desired.set_speed(0.5);
+    fixture.owner.desired.set_hash_rate(1, 80.0);
+    fixture.owner.desired.kill(2);
+    fixture.owner.advance_date(3, None);
+    fixture.owner.finish_restore(saved.clock_ahead_seconds);
+
+    let desired = &fixture.owner.desired;
+    assert_eq!([0, 1].map(|node| desired.rate(node).limit), [5.0, 40.0]);
+    assert_eq!(desired.wanted_nodes(), [0, 1]);
+    assert_eq!(desired.ahead_seconds, 60);
 }
 
 #[test]

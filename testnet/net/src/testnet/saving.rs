@@ -1,5 +1,5 @@
 //! Saves a running network, and takes it back to a saved one. Both jobs halt all nodes, work with their files, and let
-//! them start again at the same addresses. A node that somebody kills in the meantime stays down.
+//! them start again at the same addresses. A control that comes in the meantime takes effect then.
 
 use std::ops::ControlFlow;
 
@@ -36,8 +36,6 @@ pub struct Restore<'a> {
     settings: Settings,
     conditions: Conditions,
     genesis: BlockHash,
-    /// When it began.
-    running: Vec<usize>,
     _turn: Turn,
 }
 
@@ -45,7 +43,6 @@ impl<'a> Restore<'a> {
     /// Breaks with a question if the user must agree first. Nothing has changed then.
     pub fn decide(net: &'a Testnet, request: &Request) -> Result<ControlFlow<Reply, Restore<'a>>, Error> {
         let turn = take_directory(net)?;
-        let running = net.status().desired.wanted_nodes();
         net.layout.check()?;
         refuse_foreign_node(net)?;
 
@@ -75,31 +72,26 @@ impl<'a> Restore<'a> {
 
         let genesis = params.genesis_hash();
         let decided = plan.commit()?;
-        Ok(ControlFlow::Continue(Restore { net, decided, settings, conditions, genesis, running, _turn: turn }))
+        Ok(ControlFlow::Continue(Restore { net, decided, settings, conditions, genesis, _turn: turn }))
     }
 
     /// Returns when the nodes are linked again. Watchers receive [`Event::Restored`](crate::owner::Event::Restored).
     pub fn finish(self) -> Result<Reply, Error> {
-        let Restore { net, decided, settings, conditions, genesis, running, _turn } = self;
+        let Restore { net, decided, settings, conditions, genesis, _turn } = self;
+        let ahead_seconds = settings.clock_ahead_seconds;
 
         // The nodes need not save what is deleted next.
+        let begun = net.owner.call(move |owner| owner.begin_restore(&settings, &conditions, genesis));
         net.halt_nodes(|| true);
         let replaced = replace_files(net);
 
-        let is_replaced = replaced.is_ok();
-        let can_start = |index| is_replaced && NodeControl::new(net, index).check_settings().is_ok();
-        let can_start = Vec::from_iter((0..net.settings.nodes.into()).map(can_start));
-        let continued = net.owner.call(move |owner| {
-            owner.desired.halt = None;
-            for (index, can_start) in can_start.into_iter().enumerate() {
-                // A node that was down before runs again.
-                let is_killed = running.contains(&index) && !owner.desired.nodes[index].should_run;
-                owner.desired.restart(index);
-                owner.desired.nodes[index].should_run = can_start && !is_killed;
+        for index in 0..net.settings.nodes.into() {
+            if replaced.is_err() || NodeControl::new(net, index).check_settings().is_err() {
+                net.owner.change(move |desired| desired.kill(index));
             }
-            if is_replaced { owner.continue_restored(&settings, &conditions, genesis) } else { Ok(()) }
-        });
-        replaced.and(continued)?;
+        }
+        net.owner.call(move |owner| owner.finish_restore(ahead_seconds));
+        replaced.and(begun)?;
         let restored = decided.unlock_wallets();
 
         wait_for_all_nodes(net)?;
