@@ -38,13 +38,8 @@ pub fn bump(net: &Testnet, from: &str, txid: &Txid) -> Result<Answer, Error> {
             return Err(refusal.into());
         }
 
-        return match payer.wallet_by_way_of(index).ask(&[
-            "bump",
-            "--keep-descendants",
-            "--yes",
-            "--json",
-            &txid.to_string(),
-        ]) {
+        let wallet = payer.wallet_by_way_of(index);
+        return match wallet.ask(&["bump", "--keep-descendants", "--yes", "--json", &txid.to_string()]) {
             Ok(WalletAnswer::Sent(sent)) => Ok(Answer::Paid(Payment { obstacles: net.status().obstacles(), ..sent })),
             Ok(WalletAnswer::Refused { raise_instead, amount }) => Err(refuse_parent(raise_instead, amount).into()),
             Err(error) if error.kind() == Kind::NotEnoughFunds => {

@@ -161,7 +161,7 @@ impl Class {
         Ok(locks.into_iter().map(|lock| Address::new(prefix.clone(), lock)).collect())
     }
 
-    /// Alice pays what the class gets.
+    /// Alice pays this amount to everybody in the class.
     fn give_coins(&self, amount: &str) -> Result<Answer, Error> {
         let addresses: Vec<String> = self.addresses()?.iter().map(Address::to_string).collect();
         let mut arguments = vec!["send", "--new-order", "--yes", "--json", "--"];

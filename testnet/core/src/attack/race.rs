@@ -16,7 +16,7 @@ use super::formula::Terms;
 use super::lessons;
 use crate::languages::LocalizedMessage;
 
-/// What Bob is paid, in TALLY.
+/// The price of Bob's goods, in TALLY.
 pub const PRICE_TALLY: u64 = 50;
 
 /// The attacker prefers coins that are worth this much, in TALLY, so that the pictures show real change.
@@ -90,7 +90,7 @@ pub struct RaceState {
     attacker_blocks: u32,
     /// The blocks that the attacker has found, the lowest first.
     blocks: Vec<PrivateBlock>,
-    /// That such an attack succeeds.
+    /// The probability that such an attack succeeds.
     probability_by_theory: f64,
     /// The attacker's share of the hashes that real nodes have computed during the race.
     measured_share: Option<f64>,
@@ -100,7 +100,7 @@ pub struct RaceState {
     chains: Chains,
 }
 
-/// What is due.
+/// The decisions of the attacker and the merchant.
 impl RaceState {
     /// The step that follows from the chains at the last look.
     pub fn due(&self) -> Step {
@@ -137,7 +137,7 @@ impl RaceState {
     }
 }
 
-/// What has happened. The events that begin a phase come through `AttackState`, which also narrates them.
+/// The events of the race. Those that begin a phase come through `AttackState`, which also narrates them.
 impl RaceState {
     pub(super) fn new(terms: Terms, probability_by_theory: f64) -> RaceState {
         RaceState { terms, probability_by_theory, ..RaceState::default() }
@@ -242,7 +242,7 @@ impl RaceState {
     }
 }
 
-/// What others may read.
+/// Questions about the race. None of them changes it.
 impl RaceState {
     /// An honest block may come without the payment while the attacker has none. Then the race has not begun: she must
     /// build on that block, see [`RaceState::start_at`].

@@ -41,19 +41,19 @@ pub fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientErro
     client.call("getblock", vec![json!(hash), json!(0)])
 }
 
-/// Makes a node dial an address now, and again whenever the connection ends. Succeeds too if it does so already.
+/// Makes a node dial an address now, and again whenever the connection ends. It may dial it already.
 pub fn add(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
     allowing(CLIENT_NODE_ALREADY_ADDED, dialler.add_node(&to.to_string(), "add"))
 }
 
-/// Makes a node forget an address that it dials, and closes the connection. Succeeds too if there is no such link.
+/// Makes a node forget an address that it dials, and closes the connection. A missing link is not an error.
 pub fn remove(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
     let to = to.to_string();
     allowing(CLIENT_NODE_NOT_ADDED, dialler.add_node(&to, "remove"))?;
     disconnect(dialler, &to)
 }
 
-/// Closes the connection to a peer, which is named as in `getpeerinfo`. Succeeds too if there is none.
+/// Closes the connection to a peer, which is named as in `getpeerinfo`. A missing one is not an error.
 pub fn disconnect(node: &Client, peer: &str) -> Result<(), ClientError> {
     allowing(CLIENT_NODE_NOT_CONNECTED, node.disconnect_node(peer))
 }

@@ -1,4 +1,4 @@
-//! Carries out what [`reconcile`](super::reconcile::reconcile) has decided, and reports what came of it.
+//! Carries out what [`reconcile`](super::reconcile::reconcile) has decided, and reports the results.
 
 use std::time::Instant;
 

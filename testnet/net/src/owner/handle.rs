@@ -20,7 +20,7 @@ impl Handle {
         let _ = self.0.send(Box::new(request));
     }
 
-    /// Waits until the request, or whoever it gives the sender to, has answered.
+    /// Waits for an answer through the sender. The request may keep the sender, and answer in a later round.
     pub fn ask<T: Send + 'static>(&self, request: impl FnOnce(&mut Owner, Sender<T>) + Send + 'static) -> T {
         let (reply, answer) = channel();
         self.send(move |owner| request(owner, reply));

@@ -32,7 +32,7 @@ pub(crate) struct Observed {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ObservedNode {
     pub process: Option<Process>,
-    /// Where it listens, or did last.
+    /// Its addresses, which stay known after its process has ended.
     pub addresses: Option<Addresses>,
     /// Where it should listen after its next start, because peers and wallets know them. `None` means free ports.
     pub next_addresses: Option<Addresses>,
