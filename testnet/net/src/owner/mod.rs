@@ -20,7 +20,6 @@ mod claim;
 mod desired;
 mod effects;
 mod handle;
-mod notice;
 mod observed;
 mod publish;
 mod reconcile;
