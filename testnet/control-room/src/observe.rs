@@ -95,7 +95,7 @@ struct KnownNode {
     listen: SocketAddr,
 }
 
-/// Observes all nodes until the room closes. Sets `has_news` when a node has events, or no longer answers.
+/// Observes all nodes until the room closes. Sets `has_news` when a node has events or other warnings, or is silent.
 pub fn observe(hub: &Arc<Hub>, nodes: usize, has_news: &Arc<AtomicBool>) {
     let identities = Arc::default();
     for index in 0..nodes {
@@ -163,6 +163,8 @@ struct Session<'a> {
     /// New blocks and transactions whose senders the node must still be asked for.
     untraced: VecDeque<(PulseKind, String)>,
     traced: Instant,
+    /// The node's warnings when it was asked last. No event reports them.
+    warnings: Vec<String>,
 }
 
 impl<'a> Session<'a> {
@@ -189,6 +191,7 @@ impl<'a> Session<'a> {
             last_read_ahead: now,
             untraced: VecDeque::new(),
             traced: now,
+            warnings: Vec::new(),
         })
     }
 
@@ -360,8 +363,11 @@ impl<'a> Session<'a> {
         details
     }
 
-    fn ask(&self) -> Result<(), Over> {
+    fn ask(&mut self) -> Result<(), Over> {
         let chain = self.client.blockchain_info()?;
+        self.observer.has_news.fetch_or(chain.warnings != self.warnings, Ordering::Relaxed);
+        self.warnings = chain.warnings;
+
         let mempool = self.client.mempool_info()?.size;
         let peers = self.client.peer_info()?;
         let miner = self.client.mining_info()?.miner;

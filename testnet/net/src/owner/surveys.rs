@@ -9,17 +9,16 @@ use serde_json::json;
 use tally_process::threads;
 use tally_testnet_core::state::NetworkState;
 
-use super::{Event, Owner, Stage};
+use super::{Desired, Event, Owner, Stage};
 use crate::files::{Error, Layout, remove_if_there, save_json};
 use crate::nodes::{Observer, Survey};
 
 /// Before a survey after the processes or the links have changed, so that the nodes have connected by then.
 const CHANGE_PAUSE: Duration = Duration::from_millis(100);
 
-/// Between two surveys: with news, usually, and while all links are connected and somebody would report news.
-const NEWS_PAUSE: Duration = Duration::from_millis(400);
-const USUAL_PAUSE: Duration = Duration::from_secs(2);
-const CALM_PAUSE: Duration = Duration::from_secs(10);
+/// Between two surveys, with news and without.
+pub(super) const NEWS_PAUSE: Duration = Duration::from_millis(400);
+pub(super) const USUAL_PAUSE: Duration = Duration::from_secs(2);
 
 pub(crate) struct Surveys {
     /// `None` while it asks the nodes.
@@ -29,7 +28,6 @@ pub(crate) struct Surveys {
     /// Whether the nodes may answer differently than last time.
     pub has_news: Arc<AtomicBool>,
     last_at: Instant,
-    pause: Duration,
     /// The one that the watchers have received last, unless it is about other processes or links.
     pub published: Option<Arc<Survey>>,
 }
@@ -41,9 +39,20 @@ impl Surveys {
             waiting: Vec::new(),
             has_news: Arc::default(),
             last_at: Instant::now(),
-            pause: USUAL_PAUSE,
             published: None,
         }
+    }
+
+    /// `None` if no survey is needed: all nodes answer and are linked, and somebody else would report news.
+    pub(super) fn pause(&self, desired: &Desired) -> Option<Duration> {
+        let Some(survey) = &self.published else { return Some(CHANGE_PAUSE) };
+        if self.has_news.load(Ordering::Relaxed) {
+            return Some(NEWS_PAUSE);
+        }
+
+        let has_reporter = Arc::strong_count(&self.has_news) > 1;
+        let is_healthy = survey.state.silent.is_empty() && survey.links == desired.open_links();
+        if has_reporter && is_healthy { None } else { Some(USUAL_PAUSE) }
     }
 }
 
@@ -63,12 +72,8 @@ impl Owner {
 
     pub(super) fn begin_survey_if_due(&mut self, now: Instant) {
         let surveys = &mut self.surveys;
-        let pause = match surveys.published {
-            None => CHANGE_PAUSE,
-            Some(_) if surveys.has_news.load(Ordering::Relaxed) => NEWS_PAUSE,
-            Some(_) => surveys.pause,
-        };
-        let is_due = now >= surveys.last_at + pause && self.stage == Stage::Running && self.desired.halt.is_none();
+        let is_running = self.stage == Stage::Running && self.desired.halt.is_none();
+        let is_due = is_running && surveys.pause(&self.desired).is_some_and(|pause| now >= surveys.last_at + pause);
 
         let Some(mut observer) = surveys.observer.take_if(|_| is_due || !surveys.waiting.is_empty()) else { return };
         let jobs = std::mem::take(&mut surveys.waiting);
@@ -99,9 +104,6 @@ impl Owner {
         for (node, identity) in &survey.identities {
             self.observed.nodes[*node].identity = Some(identity.clone());
         }
-
-        let is_calm = Arc::strong_count(&self.surveys.has_news) > 1 && survey.links == self.desired.open_links();
-        self.surveys.pause = if is_calm { CALM_PAUSE } else { USUAL_PAUSE };
 
         if is_for_watchers && self.stage == Stage::Running && self.surveys.published.as_deref() != Some(survey) {
             // The file only explains a wait, so a full disk is no error.

@@ -6,6 +6,8 @@ use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -16,16 +18,18 @@ use tally_primitives::params::Params;
 use tally_process::system::{End, signal};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::error::{IN_WARMUP, MISC_ERROR};
+use tally_testnet_core::state::{Mining, NetworkState};
 use tally_testnet_core::topology::node_name;
 
 use super::effects::make_calls;
 use super::observed::{Call, MAX_RESTART_DELAY, RESTART_DELAY};
 use super::reconcile::STOP_LIMIT;
+use super::surveys::{NEWS_PAUSE, USUAL_PAUSE};
 use super::{Claim, Event, IDLE_INTERVAL, Owner, Stage};
 use crate::files::{Layout, logs};
 use crate::network::{Conditions, Settings, State};
 use crate::nodes::processes::tests::answer_once;
-use crate::nodes::{Plan, our_processes};
+use crate::nodes::{Plan, Survey, our_processes};
 
 /// Writes `node.json`, then waits for as long as the tests run. Removes the file when asked to end.
 ///
@@ -373,7 +377,7 @@ fn files_and_watchers_know_a_change_before_its_answer() {
         desired.speed = 0.5;
         desired.kill(0)
     });
-    let mining = tally_testnet_core::state::Mining::NoHashRate;
+    let mining = Mining::NoHashRate;
     assert_eq!(State::of_running(&layout).unwrap().mining, mining);
     assert!(matches!(events.try_recv(), Ok(Event::Changed(status)) if status.processes.mining == mining));
 
@@ -399,6 +403,27 @@ fn controls_during_a_restore_apply_to_the_restored_network() {
     assert_eq!([0, 1].map(|node| desired.rate(node).limit), [5.0, 40.0]);
     assert_eq!(desired.wanted_nodes(), [0, 1]);
     assert_eq!(desired.ahead_seconds, 60);
+}
+
+#[test]
+fn surveys_rest_only_while_somebody_reports_news() {
+    let Fixture { mut owner, _dir, .. } = Fixture::start(GOOD, 1);
+    let silent = Survey::new(owner.processes(), vec![None], Vec::new());
+    let healthy = Survey { state: NetworkState::default(), ..silent.clone() };
+    let pause = |owner: &Owner| owner.surveys.pause(&owner.desired);
+
+    owner.surveys.has_news.store(false, Ordering::Relaxed);
+    owner.surveys.published = Some(Arc::new(healthy));
+    assert_eq!(pause(&owner), Some(USUAL_PAUSE), "nobody would report news");
+
+    let reporter = Arc::clone(&owner.surveys.has_news);
+    assert_eq!(pause(&owner), None);
+
+    owner.surveys.published = Some(Arc::new(silent));
+    assert_eq!(pause(&owner), Some(USUAL_PAUSE), "no event says that a node answers again");
+
+    reporter.store(true, Ordering::Relaxed);
+    assert_eq!(pause(&owner), Some(NEWS_PAUSE));
 }
 
 #[test]
