@@ -98,6 +98,11 @@ impl Words {
     pub fn seed(&self, extension: &str) -> Seed {
         Seed(Zeroizing::new(self.0.to_seed(extension)))
     }
+
+    /// The seed with an empty passphrase. It needs no Unicode tables, which a phone would have to download.
+    pub fn seed_without_passphrase(&self) -> Seed {
+        Seed(Zeroizing::new(self.0.to_seed_normalized("")))
+    }
 }
 
 impl PartialEq for Words {

@@ -73,7 +73,7 @@ impl Wallet {
         kept: &str,
     ) -> Result<Wallet, KeysError> {
         let words = Words::from_entropy(entropy).map_err(|_| KeysError::NoSuchKey)?;
-        let account = Account::derive(&words.seed(""), CoinType::from(&prefix))?;
+        let account = Account::derive(&words.seed_without_passphrase(), CoinType::from(&prefix))?;
         let mut addresses = Addresses::new(&account, prefix);
         let address = addresses.address(PATH)?;
         // If it is damaged, the chain still has the money.
