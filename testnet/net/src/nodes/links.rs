@@ -41,7 +41,7 @@ pub fn raw_block(client: &Client, hash: &BlockHash) -> Result<String, ClientErro
     client.call("getblock", vec![json!(hash), json!(0)])
 }
 
-/// Makes a node dial an address now, and again whenever the connection ends. It may dial it already.
+/// Makes a node dial an address now, and again whenever the connection ends. A known address is not an error.
 pub fn add(dialler: &Client, to: impl ToString) -> Result<(), ClientError> {
     allowing(CLIENT_NODE_ALREADY_ADDED, dialler.add_node(&to.to_string(), "add"))
 }
