@@ -5,6 +5,8 @@
 use std::env;
 use std::process::ExitCode;
 
+use tally_process::threads::with_large_stack;
+
 fn main() -> ExitCode {
-    tallystick::main(env::args_os().collect())
+    with_large_stack(|| tallystick::main(env::args_os().collect()))
 }

@@ -30,7 +30,7 @@ pub use this::{
 };
 pub(crate) use this::{
     FileId, as_owner_of_home, close_public_file, empty_file_behind, enable_escapes, file_id, has_utf8, inherit_owner,
-    when_free,
+    main_stack_bytes, when_free,
 };
 #[cfg(feature = "signals")]
 pub use this::{StopSignals, survive_file_limit};

@@ -13,7 +13,7 @@ use tally_primitives::sync::lock;
 
 use crate::failure::{Failure, SYSTEM};
 use crate::lines;
-use crate::system::{End, signal};
+use crate::system::{End, main_stack_bytes, signal};
 
 const LIMIT: &str =
     "the system allows no more threads or processes; raise the limit with ulimit -u, or TasksMax= of systemd";
@@ -21,6 +21,23 @@ const LIMIT: &str =
 /// What the panics of the standard library, tokio and rayon say about a thread that did not start.
 const REFUSALS: [&str; 3] =
     ["failed to spawn thread", "OS can't spawn worker thread", "The global thread pool has not been initialized"];
+
+/// The stack that Linux gives a main thread. Unoptimised, clap alone needs more than the 1 MiB that Windows gives.
+const MAIN_STACK_BYTES: usize = 8 << 20;
+
+/// Runs a program's `main` on a thread with a stack of 8 MiB.
+///
+/// The first thread is preferred if it has that much, because glibc's `malloc` is slower on all others.
+pub fn with_large_stack(main: fn() -> ExitCode) -> ExitCode {
+    if main_stack_bytes() >= MAIN_STACK_BYTES as u64 {
+        return main();
+    }
+
+    match Builder::new().name("main".to_owned()).stack_size(MAIN_STACK_BYTES).spawn(main) {
+        Ok(thread) => thread.join().unwrap_or_else(|cause| panic::resume_unwind(cause)),
+        Err(_) => main(),
+    }
+}
 
 /// Names the limit, if that is why a thread or a process did not start. The system only says "temporarily unavailable".
 pub fn explain(error: io::Error) -> io::Error {

@@ -5,6 +5,8 @@
 use std::env;
 use std::process::ExitCode;
 
+use tally_process::threads::with_large_stack;
+
 fn main() -> ExitCode {
-    tally_testnet::commands::main(env::args_os())
+    with_large_stack(|| tally_testnet::commands::main(env::args_os()))
 }

@@ -292,6 +292,11 @@ pub fn is_input_waiting(limit: Duration) -> bool {
     poll(&mut [PollFd::new(&input, PollFlags::IN)], limit.as_ref()).is_ok_and(|count| count > 0)
 }
 
+/// How far the stack of this process's first thread may grow.
+pub(crate) fn main_stack_bytes() -> u64 {
+    getrlimit(Resource::Stack).current.unwrap_or(u64::MAX)
+}
+
 /// Raises the number of files that this process may have open to `needed`. Returns the limit if the system allows less.
 pub fn raise_open_files(needed: u64) -> Option<u64> {
     let limit = getrlimit(Resource::Nofile);

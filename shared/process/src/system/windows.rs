@@ -307,6 +307,11 @@ pub fn is_input_waiting(_: Duration) -> bool {
     false
 }
 
+/// The stack that Microsoft's linker gives a process's first thread. Other linkers give more.
+pub(crate) fn main_stack_bytes() -> u64 {
+    1 << 20
+}
+
 /// Returns `None`: there is no such limit.
 pub fn raise_open_files(_: u64) -> Option<u64> {
     None
