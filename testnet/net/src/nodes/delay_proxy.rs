@@ -104,12 +104,16 @@ impl DelayProxy {
         far.set_nodelay(true)?;
         let greeting = Arc::new(Greeting { last: Mutex::new(Some(Instant::now())) });
         lock(&self.connections).push(Arc::downgrade(&greeting));
-        for (from, to) in [(near.try_clone()?, far.try_clone()?), (far, near)] {
+
+        // Shared and not cloned, because each clone would count as an open file.
+        let near = Arc::new(near);
+        let far = Arc::new(far);
+        for (from, to) in [(Arc::clone(&near), Arc::clone(&far)), (far, near)] {
             let (send, receive) = sync_channel(MOST_PIECES);
             let proxy = Arc::clone(self);
             let greeting = Arc::clone(&greeting);
-            let source = from.try_clone()?;
-            threads::spawn("proxy-read", move || read(source, &greeting, &send))?;
+            let source = Arc::clone(&from);
+            threads::spawn("proxy-read", move || read(&source, &greeting, &send))?;
             threads::spawn("proxy-write", move || {
                 // An error means that the receiver is gone.
                 let _ = proxy.write(&to, &receive);
@@ -145,7 +149,7 @@ struct Piece {
 }
 
 /// Reads until one side closes the connection.
-fn read(mut from: TcpStream, greeting: &Greeting, pieces: &SyncSender<Piece>) {
+fn read(mut from: &TcpStream, greeting: &Greeting, pieces: &SyncSender<Piece>) {
     let mut buffer = [0; PIECE];
     while let Ok(length @ 1..) = from.read(&mut buffer) {
         let piece = Piece { sent: Instant::now(), is_greeting: greeting.goes_on(), bytes: buffer[..length].to_vec() };

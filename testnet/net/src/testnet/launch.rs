@@ -9,6 +9,7 @@ use std::time::Duration;
 use tally_local::testnet::Chain;
 use tally_primitives::params::Params;
 use tally_primitives::parsing::printable::one_line;
+use tally_process::system::raise_open_files;
 use tally_process::{shell, threads};
 use tally_testnet_core::topology::node_name;
 
@@ -41,6 +42,9 @@ const DEFAULT_HASHRATE: u64 = 400_000;
 
 /// The same for a class: a slow phone makes as many hashes as a fast one.
 const CLASS_HASHRATE: u64 = 20_000;
+
+/// Enough for the largest network, with all links slow and a full control room. macOS allows 256 by default.
+const OPEN_FILES: u64 = 2_048;
 
 /// How to start a network. `testnet up --help` explains each option and its default.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +81,7 @@ pub struct Options {
 impl Testnet {
     /// Starts the processes of a network. Call [`Testnet::wait_until_ready`] next. `note` receives remarks for the user.
     pub fn launch(mut options: Options, interrupts: &Interrupts, note: &mut dyn FnMut(&str)) -> Result<Testnet, Error> {
+        raise_open_files(OPEN_FILES);
         let programs = options.programs.take().map_or_else(Programs::find, Ok)?;
         options.nodes = options.nodes.or(nodes_for(&options.routers)?);
         let claim = claim_directory(&options, interrupts)?;
