@@ -14,6 +14,7 @@
 //! | [`own_node`] | finds the node that the user runs on this machine |
 //! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`launch`] | starts a node as a child process, waits until it answers, and ends it |
+//! | [`process_record`] | records the process of a testnet's node, before that node may run |
 //! | `cargo_layout` | where Cargo puts tests and examples |
 //! | `ports` | free ports for other people's programs |
 //! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
@@ -31,6 +32,7 @@ pub mod network_files;
 pub mod node_settings;
 pub mod own_node;
 pub mod ports;
+pub mod process_record;
 #[cfg(feature = "testing")]
 pub mod relay;
 #[cfg(feature = "testing")]

@@ -7,8 +7,6 @@ pub mod authorities;
 mod unix;
 #[cfg(windows)]
 mod windows;
-#[cfg(any(test, windows))]
-mod words;
 
 #[cfg(unix)]
 use self::unix as this;
@@ -22,11 +20,11 @@ pub(crate) use this::keyboard;
 pub use this::{
     CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, NEEDS_REUSE_ADDRESS, OPENER, OpenOptionsExt, OtherUser,
     UNREADABLE, be_less_urgent, bytes_on_disk, can_sync_directory, can_write, close_new_files, close_to_others,
-    close_tree_to_others, command_lines, command_to_close, detach, ending_signal, enter_network, forbid_core_dumps,
+    close_tree_to_others, command_to_close, detach, ending_signal, enter_network, forbid_core_dumps,
     free_bytes, has_terminal, is_background_job, is_input_waiting, is_locked, is_own, is_regular_file, kill_self,
     leave_terminal, limit_unsent, link_file, may_be_running, mount_point, open_output, path_for_others,
     process_cpu_seconds, processor_seconds, raise_open_files, replace_file, resume, rights_of_others, signal,
-    steady_clock, sync_directory,
+    start_time, steady_clock, sync_directory,
 };
 pub(crate) use this::{
     FileId, as_owner_of_home, close_public_file, empty_file_behind, enable_escapes, file_id, has_utf8, inherit_owner,
@@ -71,13 +69,4 @@ impl StopSignals {
             StopSignal::Hangup => Stop::HungUp,
         }
     }
-}
-
-/// A process and the words of its command line.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CommandLine {
-    /// The process id.
-    pub pid: u32,
-    /// The program and its arguments.
-    pub words: Vec<String>,
 }

@@ -1,11 +1,9 @@
 //! Stops what runs in a network's directory, and deletes the files that `testnet up` made.
 
 use std::fs;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tally_local::testnet::NODE_LOCK_FILE;
-use tally_process::files::{FileLock, is_held, remove_empty_directory};
+use tally_process::files::{FileLock, remove_empty_directory};
 use tally_process::system::{End, replace_file, resume, signal};
 
 use crate::files::holder::{Holder, StopRequest};
@@ -21,8 +19,6 @@ const UP_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long nodes without an `up` may take.
 const NODE_LIMIT: Duration = Duration::from_secs(10);
-
-const PAUSE: Duration = Duration::from_millis(20);
 
 /// People whose wallets `testnet person` made. It also adds people with wallets of their own, which stay.
 pub fn added_wallets(layout: &Layout) -> Vec<String> {
@@ -89,16 +85,18 @@ pub fn take_over(layout: &Layout, request: StopRequest) -> Result<FileLock, Erro
     }
 }
 
-/// Stops the nodes of a network and of its attacker, and touches no file. The directory may be deleted or untrusted.
-/// Returns the number of the network's own nodes.
-pub fn stop_nodes_in(dir: &Path) -> usize {
-    let Some(layout) = Layout::unopened(dir) else { return 0 };
-
-    let attackers = layout.attackers_dir();
-    if let Some(attackers) = Layout::unopened(&attackers).filter(|_| !attackers.is_symlink()) {
+/// Stops the nodes of a network and of its attacker, and touches no file. The directory may be untrusted.
+pub fn stop_nodes(layout: &Layout) -> Result<(), Error> {
+    if let Some(attackers) = attackers_layout(layout)? {
         end_ours(&attackers, NODE_LIMIT);
     }
-    end_ours(&layout, NODE_LIMIT).len()
+    end_ours(layout, NODE_LIMIT);
+    require_ended(layout)
+}
+
+fn attackers_layout(layout: &Layout) -> Result<Option<Layout>, Error> {
+    let dir = layout.attackers_dir();
+    (dir.is_dir() && !dir.is_symlink()).then(|| Layout::open(Some(&dir))).transpose()
 }
 
 /// Stops nodes that no `up` looks after, removes the files that say that something runs, and completes an interrupted
@@ -119,12 +117,10 @@ pub fn clean_up_to_delete(layout: &Layout) -> Result<usize, Error> {
 
 fn end_run(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
-    require_ended(layout)?;
     end_attack(layout)?;
-    for name in node_names(layout)? {
-        // After a move, a node has the old path on its command line. It stops by itself.
-        let lock = layout.node_dir(&name).join(NODE_LOCK_FILE);
-        tally_process::waiting::until(NODE_LIMIT, PAUSE, || (!is_held(&lock)).then_some(()));
+    require_ended(layout)?;
+
+    for name in layout.node_names()? {
         remove_traces(layout, &name);
     }
     for path in layout.files_of_run() {
@@ -136,9 +132,7 @@ fn end_run(layout: &Layout) -> Result<usize, Error> {
 
 /// Stops the nodes of an attack that was killed, and removes its files.
 fn end_attack(layout: &Layout) -> Result<(), Error> {
-    let attackers = layout.attackers_dir();
-    if attackers.is_dir() && !attackers.is_symlink() {
-        let attackers = Layout::open(Some(&attackers))?;
+    if let Some(attackers) = attackers_layout(layout)? {
         end_ours(&attackers, NODE_LIMIT);
         require_ended(&attackers)?;
         if network::refuse_strangers(&attackers).is_ok() {
@@ -148,17 +142,11 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
     files::remove_if_there(&layout.attack())
 }
 
-/// The nodes that have a directory in the network's.
-fn node_names(layout: &Layout) -> Result<Vec<String>, Error> {
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    Ok(layout.names()?.into_iter().filter(|name| name.strip_prefix("node-").is_some_and(is_number)).collect())
-}
-
 /// Removes the chain, which is every node's directory, and the payment channels on it.
 pub fn delete_nodes(layout: &Layout) -> Result<(), Error> {
     replacement::forget(layout)?;
 
-    let nodes = node_names(layout)?.into_iter().map(|name| layout.node_dir(&name));
+    let nodes = layout.node_names()?.into_iter().map(|name| layout.node_dir(&name));
     let renamed = layout.dir().join(DELETING);
     files::remove_all(&renamed)?;
 
@@ -212,7 +200,7 @@ pub(crate) fn undo_first_start(layout: &Layout) -> Result<(), Error> {
 
     let is_other = |owner: &&str| layout.wallet(owner).exists() && !wallets::is_made_for(layout, owner, &params.name);
     let has_had_coins = !params.allocations.is_empty() && !layout.first_settings().exists();
-    if has_had_coins || !node_names(layout)?.is_empty() || FIRST_OWNERS.iter().any(is_other) {
+    if has_had_coins || !layout.node_names()?.is_empty() || FIRST_OWNERS.iter().any(is_other) {
         return Err(layout.damaged(&layout.settings(), "it is missing"));
     }
 

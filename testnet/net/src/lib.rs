@@ -1,8 +1,8 @@
 //! A whole network on one machine: real `node` processes that mine real proof of work, and wallets with coins.
 //!
 //! **Forbids** shortcuts: it starts the programs that every user starts, talks to them over JSON-RPC only, and imports
-//! no simulator, lab, class or page. It never touches a process or a file that it did not make: it recognises processes
-//! by the data directory on their command line, and only one `testnet up` at a time uses a directory.
+//! no simulator, lab, class or page. It never touches a process or a file that it did not make: it records each process
+//! that it starts, and only one `testnet up` at a time uses a directory.
 //!
 //! A module imports only from those above it in this table:
 //!

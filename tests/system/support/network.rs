@@ -195,6 +195,15 @@ impl Drop for Background {
     }
 }
 
+/// The processes that have this text in their command line. Unlike the testnet's records, it also finds a forgotten one.
+pub fn processes_with(text: impl AsRef<OsStr>) -> Vec<u32> {
+    let text = text.as_ref().to_str().expect("text");
+    let has_text = |pid: &u32| fs::read_to_string(format!("/proc/{pid}/cmdline")).is_ok_and(|line| line.contains(text));
+
+    let entries = fs::read_dir("/proc").expect("this is Linux").flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(has_text).collect()
+}
+
 /// The nodes of a report.
 pub fn nodes(report: &Value) -> &[Value] {
     report["nodes"].as_array().expect("nodes")

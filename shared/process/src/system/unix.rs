@@ -15,7 +15,7 @@ use rustix::io::Errno;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
-use super::{CommandLine, End};
+use super::End;
 use crate::shell;
 
 pub use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
@@ -408,39 +408,40 @@ pub fn ending_signal(status: ExitStatus) -> Option<i32> {
     status.signal()
 }
 
-/// Every process of this machine that shows its command line.
+/// When a process has started, as a text that is only good for comparing. The system uses process ids again, but never
+/// with the same start time. `None` if there is no such process, or if it has ended.
 #[cfg(target_os = "linux")]
-pub fn command_lines() -> Vec<CommandLine> {
-    let Ok(entries) = fs::read_dir("/proc") else {
-        return Vec::new();
-    };
-    entries
-        .filter_map(|entry| {
-            let path = entry.ok()?.path();
-            let pid = path.file_name()?.to_str()?.parse().ok()?;
-            // Empty for a process that has ended and waits to be collected.
-            let line = fs::read(path.join("cmdline")).ok()?;
-            let words = line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned()).collect();
-            Some(CommandLine { pid, words })
-        })
-        .collect()
+pub fn start_time(pid: u32) -> Option<String> {
+    // Indexes of the fields that follow the name, which may contain anything.
+    const STATE: usize = 0;
+    const THREADS: usize = 17;
+    const START_TICKS: usize = 19;
+
+    let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
+    let stat = String::from_utf8_lossy(&stat);
+    let fields = Vec::from_iter(stat.rsplit(") ").next()?.split(' '));
+
+    // A killed process keeps its files and ports until its last thread has ended.
+    if *fields.get(STATE)? == "Z" && *fields.get(THREADS)? == "1" {
+        return None;
+    }
+
+    // The ticks count from the machine's start.
+    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+    Some(format!("{} {}", boot.trim(), fields.get(START_TICKS)?))
 }
 
-/// Every process of this machine that shows its command line.
+/// When a process has started, as a text that is only good for comparing. `None` if there is no such process, or if it
+/// has ended.
 #[cfg(not(target_os = "linux"))]
-pub fn command_lines() -> Vec<CommandLine> {
-    let Ok(output) = std::process::Command::new("ps").args(["-axww", "-o", "pid=,stat=,command="]).output() else {
-        return Vec::new();
-    };
-    String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .filter_map(|line| {
-            let mut words = line.split_whitespace().map(str::to_owned);
-            let pid = words.next()?.parse().ok()?;
-            let is_running = !words.next()?.starts_with('Z');
-            is_running.then(|| CommandLine { pid, words: words.collect() })
-        })
-        .collect()
+pub fn start_time(pid: u32) -> Option<String> {
+    let mut ps = Command::new("/bin/ps");
+    ps.args(["-o", "stat=", "-o", "lstart=", "-p", &pid.to_string()]);
+    // The date must not depend on the settings of the user who asks.
+    let output = ps.env("LC_ALL", "C").env("TZ", "UTC0").output().ok()?;
+
+    let (state, date) = str::from_utf8(&output.stdout).ok()?.trim().split_once(' ')?;
+    (!state.starts_with('Z')).then(|| date.trim().to_owned())
 }
 
 /// The exact processor time of all threads of this process.

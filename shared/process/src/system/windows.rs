@@ -12,8 +12,10 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::words::words_of;
-use super::{CommandLine, End};
+use winsafe::guard::CloseHandleGuard;
+use winsafe::{HPROCESS, co};
+
+use super::End;
 
 #[cfg(feature = "secrets")]
 pub(crate) mod keyboard;
@@ -60,9 +62,11 @@ const NEW_PROCESS_GROUP: u32 = 0x0000_0200;
 /// none, and each of its children would open a window.
 const NO_WINDOW: u32 = 0x0800_0000;
 
-/// Lists processes, one a line: the id, then the command line.
-const LIST_PROCESSES: &str = "[Console]::OutputEncoding = [Text.Encoding]::UTF8; \
-    Get-CimInstance Win32_Process | ForEach-Object { \"$($_.ProcessId) $($_.CommandLine)\" }";
+/// The exit code of a process that has not ended.
+const STILL_ACTIVE: u32 = 259;
+
+/// Windows counts times in these.
+const TICKS_PER_SECOND: u64 = 10_000_000;
 
 /// This user, the system and the administrators, by their security identifiers. Only they can open a user's profile.
 static OWNERS: LazyLock<Option<[String; 3]>> = LazyLock::new(|| {
@@ -437,21 +441,18 @@ pub fn process_cpu_seconds() -> Option<f64> {
 
 /// The processor time that a process has used.
 pub fn processor_seconds(pid: u32) -> Option<u64> {
-    let script = format!("[long](Get-Process -Id {pid}).CPU");
-    let output = Command::new("powershell").args(["-NoProfile", "-Command", &script]).output().ok()?;
-    String::from_utf8_lossy(&output.stdout).trim().parse().ok()
+    let (_, _, kernel, user) = open_process(pid)?.GetProcessTimes().ok()?;
+    Some((u64::from(kernel) + u64::from(user)) / TICKS_PER_SECOND)
 }
 
-/// Every process of this machine that shows its command line.
-pub fn command_lines() -> Vec<CommandLine> {
-    let Ok(output) = Command::new("powershell").args(["-NoProfile", "-Command", LIST_PROCESSES]).output() else {
-        return Vec::new();
-    };
-    String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .filter_map(|line| {
-            let (pid, words) = line.split_once(' ')?;
-            Some(CommandLine { pid: pid.parse().ok()?, words: words_of(words) })
-        })
-        .collect()
+/// When a process has started, as a text that is only good for comparing. `None` if there is no such process, or if it
+/// has ended.
+pub fn start_time(pid: u32) -> Option<String> {
+    let process = open_process(pid)?;
+    let (created, ..) = process.GetProcessTimes().ok()?;
+    (process.GetExitCodeProcess().ok()? == STILL_ACTIVE).then(|| u64::from(created).to_string())
+}
+
+fn open_process(pid: u32) -> Option<CloseHandleGuard<HPROCESS>> {
+    HPROCESS::OpenProcess(co::PROCESS::QUERY_LIMITED_INFORMATION, false, pid).ok()
 }

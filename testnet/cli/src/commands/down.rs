@@ -1,16 +1,15 @@
 //! `testnet down`: stops the `up` of a directory, and nodes that an earlier `up` left behind.
 
 use std::io::{self, IsTerminal};
-use std::path::Path;
 
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_local::testnet::elsewhere;
-use tally_net::cleanup::{added_wallets, clean_up, clean_up_to_delete, delete, delete_added, stop_nodes_in, take_over};
+use tally_net::cleanup::{added_wallets, clean_up, clean_up_to_delete, delete, delete_added, stop_nodes, take_over};
 use tally_net::files::holder::StopRequest;
 use tally_net::files::{Error, FIRST_OWNERS, Layout};
 use tally_net::network::{self};
-use tally_net::nodes::{our_processes, require_ended};
+use tally_net::nodes::our_processes;
 use tally_net::terminal::{confirm, print_json, print_line};
 use tally_present::human::counted;
 use tally_primitives::parsing::printable::one_line;
@@ -45,7 +44,12 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
     let found = if args.delete { args.dir.open_here() } else { args.dir.open_unchecked() };
     let layout = match found {
         Ok(layout) => layout,
-        Err(Error::NotRunning { dir }) => return stop_without_directory(args, &dir),
+        // Nodes end by themselves when their directory is gone.
+        Err(Error::NotRunning { .. }) => {
+            report(args, 0, false, "nothing runs there".to_owned())?;
+            name_running_networks(args);
+            return Ok(());
+        }
         Err(error) => return Err(error),
     };
 
@@ -53,7 +57,6 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
     let is_up = is_held(&layout.lock_file());
     let dir = layout.dir().display();
     let text = match running {
-        // Not every system lists the nodes.
         0 if is_up => format!("stopped the network in {dir}"),
         0 => format!("nothing runs in {dir}"),
         count => format!("stopped {} in {dir}", counted(count, "node")),
@@ -65,8 +68,7 @@ pub fn run(args: &DownArgs) -> Result<(), Error> {
     // An untrusted network can be stopped too, but its files are left alone.
     if let Err(error) = layout.check() {
         let _lock = is_up.then(|| take_over(&layout, StopRequest::KeepChain)).transpose()?;
-        stop_nodes_in(layout.dir());
-        require_ended(&layout)?;
+        stop_nodes(&layout)?;
         say(&one_line(&format!("note: {error}; other commands need --trust-dir")));
         return report(args, running, false, text);
     }
@@ -113,19 +115,6 @@ fn delete_remaining_wallets(args: &DownArgs, layout: &Layout, mut text: String) 
         text.push_str(&format!("; the wallets of {} are deleted", added.join(", ")));
     }
     report(args, 0, is_deleted, text)
-}
-
-/// Nodes outlive their directory for a moment, and a suspended one until it continues.
-fn stop_without_directory(args: &DownArgs, dir: &Path) -> Result<(), Error> {
-    let stopped = stop_nodes_in(dir);
-    Layout::unopened(dir).iter().try_for_each(require_ended)?;
-    if stopped > 0 {
-        return report(args, stopped, false, format!("stopped {} of {}", counted(stopped, "node"), dir.display()));
-    }
-
-    report(args, 0, false, "nothing runs there".to_owned())?;
-    name_running_networks(args);
-    Ok(())
 }
 
 fn name_running_networks(args: &DownArgs) {

@@ -10,7 +10,7 @@ use tally_control_room::access;
 use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopped, unpack};
 use tally_net::network::{self, Programs, Settings};
-use tally_net::nodes::our_processes;
+use tally_net::nodes::{our_processes, require_ended};
 use tally_net::terminal::{confirm, print_done};
 use tally_primitives::parsing::printable::one_line;
 use tally_process::files::FileLock;
@@ -84,6 +84,7 @@ pub(super) fn lock_if_stopped(layout: &Layout) -> Result<Option<FileLock>, Error
     if !our_processes(layout).is_empty() {
         return Err(Error::Orphans { dir: layout.dir().to_owned() });
     }
+    require_ended(layout)?;
     Ok(Some(lock))
 }
 

@@ -7,17 +7,16 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tally_control_room::access::ControlFile;
-use tally_local::testnet::NODE_LOCK_FILE;
 use tally_net::attack::attack_waits;
 use tally_net::files::{Error, Kind, Layout, PEOPLE};
 use tally_net::network::{NodeState, State, people};
 use tally_net::nodes::homes::Traversal;
-use tally_net::nodes::{Health, Observer, Survey, our_processes};
+use tally_net::nodes::processes::is_in_use;
+use tally_net::nodes::{Health, Observer, Survey, our_processes, require_only_ours};
 use tally_net::terminal::{Colours, Size, print_json, print_line};
 use tally_present::human::ShortId;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
-use tally_process::files::is_held;
 use tally_process::lines::say;
 use tally_process::table::Table;
 use tally_process::tally::commands_in;
@@ -36,6 +35,9 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
     if !is_up {
         let dir = shell::word(layout.dir());
         say(&format!("note: `testnet up` was killed, but its nodes still run; `testnet down --dir {dir}` stops them"));
+    }
+    if let Err(error) = require_only_ours(&layout) {
+        say(&format!("note: {error}; {}", error.hint().unwrap_or_default()));
     }
     if requests::is_up_silent(&layout) {
         say(requests::UP_IS_SILENT);
@@ -65,6 +67,7 @@ fn find_processes(layout: &Layout) -> Result<State, Error> {
     let saved = State::load(layout)?;
     let alive = our_processes(layout);
     if alive.is_empty() && !(saved.is_some() && layout.is_locked()?) {
+        require_only_ours(layout)?;
         return Err(layout.not_running());
     }
 
@@ -74,12 +77,11 @@ fn find_processes(layout: &Layout) -> Result<State, Error> {
         state.nodes = nodes::names(layout)?.into_iter().map(unknown).collect();
     }
     for node in &mut state.nodes {
-        let dir = layout.node_dir(&node.name);
-        let file = is_held(&dir.join(NODE_LOCK_FILE)).then(|| NodeFile::read(&dir)).flatten();
+        let file = is_in_use(layout, &node.name).then(|| NodeFile::read(&layout.node_dir(&node.name))).flatten();
 
-        // Not every system lists the processes, and a starting node has no file yet.
-        let listed = alive.iter().find(|process| process.node == node.name).map(|process| process.pid);
-        node.pid = listed.or(file.as_ref().map(|file| file.pid));
+        // A starting node has no file yet, and one that the user has started has no record.
+        let recorded = alive.iter().find(|process| process.node == node.name).map(|process| process.pid());
+        node.pid = recorded.or(file.as_ref().map(|file| file.pid));
         node.addresses = file.map(Into::into).or(node.addresses);
     }
     Ok(state)

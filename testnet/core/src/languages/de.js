@@ -1284,7 +1284,6 @@ export const de = {
     "notice.crashed": "{name} ist ausgefallen ({how}) und startet in {pause} neu{log}",
     "notice.killed": "{name} wurde abgeschossen und bleibt aus; {command} startet ihn wieder",
     "notice.stopped": "{name} wurde angehalten; {command} startet ihn wieder",
-    "notice.adopted": "{name} wurde von einem anderen Programm gestartet (Prozess {pid}); `up` kümmert sich jetzt darum",
     "notice.attack-failed": "Der Angriff ist gescheitert: {log}",
 
     "item.payment": "Zahlung {id}",

@@ -1284,7 +1284,6 @@ export const en = {
     "notice.crashed": "{name} {how}; it starts again in {pause}{log}",
     "notice.killed": "{name} was killed and stays down; {command} starts it again",
     "notice.stopped": "{name} was stopped; {command} starts it again",
-    "notice.adopted": "{name} was started by another program (pid {pid}); `up` looks after it now",
     "notice.attack-failed": "the attack failed: {log}",
 
     "item.payment": "payment {id}",

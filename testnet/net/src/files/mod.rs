@@ -46,8 +46,7 @@ pub(crate) const PERSON_ENDING: &str = ".person.json";
 /// The attacker of `testnet attack`, and the directory of the attacker's own nodes.
 pub const ATTACKER: &str = "attacker";
 
-/// A network's directory, as an absolute path. A process is recognised as a node of this network by this path on its
-/// command line.
+/// A network's directory, as an absolute path without links.
 #[derive(Clone, Debug)]
 pub struct Layout {
     dir: PathBuf,
@@ -109,13 +108,6 @@ impl Layout {
             return Err(Error::File { action: "use the directory", path: dir, source });
         }
         Ok(Layout { dir, is_trusted: false, watched_lock: None })
-    }
-
-    /// A directory that may no longer exist, only to find the processes that have its path on their command lines.
-    pub fn unopened(dir: &Path) -> Option<Layout> {
-        let dir = std::path::absolute(dir).ok()?;
-        let real = |above: &Path| Some(real_path(above).ok()?.join(dir.strip_prefix(above).ok()?));
-        Some(Layout { dir: dir.ancestors().find_map(real)?, is_trusted: false, watched_lock: None })
     }
 
     /// A trusted directory passes every [`Layout::check`].
@@ -180,6 +172,12 @@ impl Layout {
     pub fn names(&self) -> Result<Vec<String>, Error> {
         let entries = files::list_directory(&self.dir).map_err(Error::file("read", &self.dir))?;
         Ok(entries.iter().filter_map(|entry| entry.file_name().into_string().ok()).collect())
+    }
+
+    /// The nodes that have a directory in the network's.
+    pub(crate) fn node_names(&self) -> Result<Vec<String>, Error> {
+        let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+        Ok(self.names()?.into_iter().filter(|name| name.strip_prefix("node-").is_some_and(is_number)).collect())
     }
 
     /// The name of something in the directory that is not its lock, not clutter, and not allowed.

@@ -11,7 +11,7 @@ pub enum Handling {
 }
 
 /// The name of a directory ends with a slash.
-const NODE_FILES: [(&str, Handling); 28] = [
+const NODE_FILES: [(&str, Handling); 29] = [
     ("genesis", Handling::Saved),
     ("blocks/", Handling::Saved),
     ("index/", Handling::Saved),
@@ -28,6 +28,7 @@ const NODE_FILES: [(&str, Handling); 28] = [
     ("exported-blocks.hex", Handling::Deleted),
     ("node.toml", Handling::Kept),
     ("node.json", Handling::Kept),
+    ("process.json", Handling::Kept),
     ("node.log", Handling::Kept),
     ("node.log.old", Handling::Kept),
     ("node.key", Handling::Kept),

@@ -14,7 +14,6 @@ use std::process::ExitStatus;
 
 use tally_local::launch::NodeProcess;
 use tally_process::system::{End, ending_signal, signal};
-use tally_rpc::node_file::NodeFile;
 
 use crate::files::{self, Error, Layout, logs};
 use crate::network::Addresses;
@@ -25,31 +24,23 @@ pub use homes::Homes;
 pub use links::{NOT_FOLLOWED, client, client_with, patient_client, raw_block};
 pub use observer::{Health, Observer};
 pub(crate) use plan::{Plan, Ports, Start};
-pub use processes::{end_child, end_ours, our_processes, require_ended};
+pub use processes::{end_child, end_ours, our_processes, require_ended, require_only_ours};
 pub use survey::Survey;
 
 /// Lines of an ended node's log that are shown.
 const LOG_LINES: usize = 3;
 
-/// One node, with its process if it has one. Dropping it kills a process that it has started.
+/// One node, with its process if it has one. Dropping it kills that process.
 #[derive(Debug)]
 pub(crate) struct Node {
     layout: Layout,
     pub plan: Plan,
-    process: Option<Process>,
+    process: Option<NodeProcess>,
     is_told_to_end: bool,
     /// Where the latest process's part of the log begins, in bytes.
     log_start: u64,
     /// The latest one.
     start: Start,
-}
-
-#[derive(Debug)]
-enum Process {
-    /// We started it.
-    Started(NodeProcess),
-    /// Somebody else started it, in our network's directory.
-    Adopted(u32),
 }
 
 /// How a node's process has ended.
@@ -86,6 +77,7 @@ impl Node {
 
     /// Returns the id of the new process.
     pub fn start(&mut self, start: &Start) -> Result<u32, Error> {
+        processes::require_unused(&self.layout, &self.plan.name)?;
         self.prepare_chain(start.own_program.as_ref())?;
         self.start = start.clone();
         self.layout.check_node_settings(&self.plan.name, start.own_program.is_some())?;
@@ -93,7 +85,7 @@ impl Node {
         let process = self.plan.start(&self.layout, start)?;
         let pid = process.pid();
         self.log_start = process.log_start();
-        self.process = Some(Process::Started(process));
+        self.process = Some(process);
         Ok(pid)
     }
 
@@ -110,39 +102,14 @@ impl Node {
         Ok(())
     }
 
-    /// Takes over the process that somebody else has started for this node, if there is one.
-    pub fn adopt(&mut self) -> Option<u32> {
-        // Once the directory is gone, its path may be that of another network.
-        let pid = processes::process_of(&self.layout, &self.plan.name).filter(|_| !self.layout.is_gone())?;
-        self.process = Some(Process::Adopted(pid));
-        Some(pid)
-    }
-
-    pub fn pid(&self) -> Option<u32> {
-        Some(match self.process.as_ref()? {
-            Process::Started(process) => process.pid(),
-            Process::Adopted(pid) => *pid,
-        })
-    }
-
     /// Where the node listens, as soon as its `node.json` says that it answers.
     pub fn addresses(&self) -> Option<Addresses> {
-        let file = NodeFile::read(&self.layout.node_dir(&self.plan.name))?;
-        if Some(file.pid) == self.pid() {
-            return Some(file.into());
-        }
-
-        // A script without `exec` has started the node. Our signals would only reach the script.
-        let is_the_node = |ours: &processes::OurProcess| ours.pid == file.pid && ours.node == self.plan.name;
-        if self.start.own_program.is_some() && our_processes(&self.layout).iter().any(is_the_node) {
-            signal(file.pid, End::Ask);
-        }
-        None
+        self.process.as_ref()?.ready().map(Addresses::from)
     }
 
     /// A child keeps its process id until [`Node::ending`] has reported its end, so no signal reaches a stranger.
     pub fn end(&mut self, how: End) {
-        let Some(pid) = self.pid() else { return };
+        let Some(pid) = self.process.as_ref().map(NodeProcess::pid) else { return };
         self.is_told_to_end = true;
 
         // A node that stops properly writes to its old path.
@@ -161,11 +128,7 @@ impl Node {
     /// Reports the end of the process, once.
     pub fn ending(&mut self) -> Option<Ending> {
         let name = &self.plan.name;
-        let status = match self.process.as_mut()? {
-            Process::Started(process) => process.status().transpose()?.ok(),
-            Process::Adopted(pid) if processes::process_of(&self.layout, name) == Some(*pid) => return None,
-            Process::Adopted(_) => None,
-        };
+        let status = self.process.as_mut()?.status().transpose()?.ok();
 
         self.process = None;
         let is_told_to_end = std::mem::take(&mut self.is_told_to_end);
@@ -189,6 +152,11 @@ impl Node {
 
 /// Removes the files that say that a node runs. A killed node leaves them behind.
 pub(crate) fn remove_traces(layout: &Layout, node: &str) {
+    // Then they are another node's, which cannot be asked to stop without them.
+    if processes::is_in_use(layout, node) {
+        return;
+    }
+
     for path in [layout.node_file(node), layout.cookie(node)] {
         // If this fails, the next start overwrites the file.
         let _ = files::remove_if_there(&path);

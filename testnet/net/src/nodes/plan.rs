@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tally_local::launch::NodeProcess;
+use tally_local::process_record;
 use tally_local::testnet::CLOCK_AHEAD_VARIABLE;
 use tally_primitives::address::Address;
 use tally_process::system::CommandExt;
@@ -97,7 +98,7 @@ impl Plan {
         command.args(self.arguments(layout, start)).env(CLOCK_AHEAD_VARIABLE, start.ahead_seconds.to_string());
         // Ctrl-C in a terminal reaches the whole process group. We stop the nodes ourselves, in order.
         command.process_group(0);
-        let start = || Ok(NodeProcess::start(command, &layout.node_dir(&self.name), &log)?);
+        let start = || Ok(process_record::start(command, &layout.node_dir(&self.name), &log)?);
         match &self.computer {
             Some(computer) => computer.inside(start)?,
             None => start(),

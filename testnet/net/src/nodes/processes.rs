@@ -1,11 +1,14 @@
-//! Finds and ends the processes of a network's nodes. They are recognised by the data directory on their command lines.
-//! Process ids alone prove nothing, because the system uses them again.
+//! Finds and ends the processes of a network's nodes. A process is a node only if its [`ProcessRecord`] says so. Any
+//! other program may use a node's directory too, and never gets a signal.
 
-use std::path::Path;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
-use tally_process::system::{CommandLine, End, command_lines, signal};
+use tally_local::process_record::ProcessRecord;
+use tally_local::testnet::NODE_LOCK_FILE;
+use tally_process::files::is_held;
+use tally_process::system::{End, signal};
+use tally_process::{shell, waiting};
 use tally_rpc::client::Auth;
 use tally_rpc::node_file::NodeFile;
 
@@ -15,63 +18,101 @@ use crate::files::{Error, Kind, Layout};
 /// A killed process is gone within this time, unless it waits for a disk that hangs.
 const KILL_LIMIT: Duration = Duration::from_secs(10);
 
+/// How long a node may take to notice that its directory was moved, and to stop.
+const MOVED_LIMIT: Duration = Duration::from_secs(10);
+
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// The running process of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OurProcess {
-    pub pid: u32,
     pub node: String,
+    pub record: ProcessRecord,
 }
 
-/// All processes of this network's nodes, no matter which program started them.
+impl OurProcess {
+    fn of(layout: &Layout, node: &str) -> Option<OurProcess> {
+        let dir = layout.node_dir(node);
+        let record = ProcessRecord::read(&dir).filter(|record| record.data_dir == dir && record.is_running())?;
+        Some(OurProcess { node: node.to_owned(), record })
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.record.pid
+    }
+}
+
+/// The processes of this network's nodes, also those that a killed `up` has left.
 pub fn our_processes(layout: &Layout) -> Vec<OurProcess> {
-    let mut ours: Vec<OurProcess> = command_lines()
-        .into_iter()
-        .filter_map(|CommandLine { pid, words }| Some(OurProcess { pid, node: node_of(layout.dir(), &words)? }))
-        .collect();
-    ours.sort_by_key(|process| process.pid);
-    ours
-}
-
-pub(crate) fn process_of(layout: &Layout, node: &str) -> Option<u32> {
-    our_processes(layout).into_iter().find(|process| process.node == node).map(|process| process.pid)
+    layout.node_names().unwrap_or_default().iter().filter_map(|node| OurProcess::of(layout, node)).collect()
 }
 
 /// Asks all nodes of this network to end, and kills those that take longer than `limit`. Returns all that it found.
 /// Some may still run then, such as those of another user.
 pub fn end_ours(layout: &Layout, limit: Duration) -> Vec<OurProcess> {
     let found = our_processes(layout);
-    let asked = found.iter().filter(|process| ask_to_stop(layout, &process.node, process.pid));
-    let slow = wait_for_end(layout, asked.collect(), limit);
+    let asked =
+        found.iter().filter(|process| process.record.is_running() && ask_to_stop(layout, &process.node, process.pid()));
+    let slow = wait_for_end(asked.collect(), limit);
 
-    let killed = slow.into_iter().filter(|process| signal(process.pid, End::Kill));
-    wait_for_end(layout, killed.collect(), KILL_LIMIT);
+    let killed = slow.into_iter().filter(|process| signal(process.pid(), End::Kill));
+    wait_for_end(killed.collect(), KILL_LIMIT);
     found
 }
 
 /// Returns the processes that still run after `limit`.
-fn wait_for_end<'a>(layout: &Layout, mut awaited: Vec<&'a OurProcess>, limit: Duration) -> Vec<&'a OurProcess> {
-    let end = Instant::now() + limit;
-    while !awaited.is_empty() {
-        let running = our_processes(layout);
-        awaited.retain(|process| running.contains(process));
-        if awaited.is_empty() || Instant::now() >= end {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    }
+fn wait_for_end(mut awaited: Vec<&OurProcess>, limit: Duration) -> Vec<&OurProcess> {
+    waiting::until(limit, PAUSE, || {
+        awaited.retain(|process| process.record.is_running());
+        awaited.is_empty().then_some(())
+    });
     awaited
 }
 
-/// Fails if [`end_ours`] has left a node running, and names its process.
+/// Fails if [`end_ours`] has left a node running, or if another program uses a node's directory.
 pub fn require_ended(layout: &Layout) -> Result<(), Error> {
     let left = our_processes(layout);
     if left.is_empty() {
+        wait_for_moved_nodes(layout);
+        return require_only_ours(layout);
+    }
+
+    let names = Vec::from_iter(left.iter().map(|process| format!("{} (pid {})", process.node, process.pid())));
+    let pids = Vec::from_iter(left.iter().map(|process| process.pid().to_string()));
+    let error = Error::new(Kind::InUse, format!("cannot stop {} in {}", names.join(", "), layout.dir().display()));
+    Err(error.with_hint(&format!("another user may have started it: as that user or as root, kill {}", pids.join(" "))))
+}
+
+/// After a move, a node's record names the old path. Such a node stops by itself.
+fn wait_for_moved_nodes(layout: &Layout) {
+    for node in layout.node_names().unwrap_or_default() {
+        let Some(record) = ProcessRecord::read(&layout.node_dir(&node)) else { continue };
+        waiting::until(MOVED_LIMIT, PAUSE, || (!is_in_use(layout, &node) || !record.is_running()).then_some(()));
+    }
+}
+
+/// Fails if a process without a record uses the directory of any node.
+pub fn require_only_ours(layout: &Layout) -> Result<(), Error> {
+    let mut not_ours = layout.node_names()?;
+    not_ours.retain(|node| OurProcess::of(layout, node).is_none());
+    not_ours.iter().try_for_each(|node| require_unused(layout, node))
+}
+
+/// For a node that we do not run: fails if another process uses its directory.
+pub fn require_unused(layout: &Layout, node: &str) -> Result<(), Error> {
+    if !is_in_use(layout, node) {
         return Ok(());
     }
 
-    let names = Vec::from_iter(left.iter().map(|process| format!("{} (pid {})", process.node, process.pid)));
-    let pids = Vec::from_iter(left.iter().map(|process| process.pid.to_string()));
-    let error = Error::new(Kind::InUse, format!("cannot stop {} in {}", names.join(", "), layout.dir().display()));
-    Err(error.with_hint(&format!("another user may have started it: as that user or as root, kill {}", pids.join(" "))))
+    let dir = layout.node_dir(node);
+    let message = format!("{} is in use by a process that the testnet has not started", dir.display());
+    let hint = format!("if that is a node, stop it with `node rpc --data-dir {} stop`", shell::word(&dir));
+    Err(Error::new(Kind::InUse, message).with_hint(&hint))
+}
+
+/// Whether any process holds the lock of a node's directory. The lock does not say which one.
+pub fn is_in_use(layout: &Layout, node: &str) -> bool {
+    is_held(&layout.node_dir(node).join(NODE_LOCK_FILE))
 }
 
 /// Asks a node to save its mempool and to end. Windows has no signal for that, so there it gets the RPC call `stop`,
@@ -103,23 +144,6 @@ pub fn end_child(child: &mut Child, limit: Duration) {
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-}
-
-/// The name of the node, if this is the command line of a node in `dir`.
-fn node_of(dir: &Path, words: &[String]) -> Option<String> {
-    let path = data_dir_in(words)?;
-    let name = Path::new(&path).strip_prefix(dir).ok()?.to_str()?;
-    let number = name.strip_prefix("node-")?;
-    number.bytes().all(|byte| byte.is_ascii_digit()).then(|| name.to_owned())
-}
-
-/// The path behind `--data-dir`. Some systems only know the whole command line, and so a path with spaces is several
-/// words.
-fn data_dir_in(words: &[String]) -> Option<String> {
-    let behind = words.iter().skip_while(|word| *word != "--data-dir").skip(1);
-    let is_end = |word: &&str| word.is_empty() || word.starts_with("--");
-    let path: Vec<&str> = behind.map(String::as_str).take_while(|word| !is_end(word)).collect();
-    (!path.is_empty()).then(|| path.join(" "))
 }
 
 #[cfg(test)]

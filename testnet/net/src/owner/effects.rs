@@ -29,7 +29,7 @@ impl Owner {
     pub(super) fn carry_out(&mut self, effect: Effect, now: Instant) {
         match effect {
             Effect::Start(node, start) => {
-                let report = self.start_or_adopt(node, &start);
+                let report = self.start_node(node, &start);
                 self.record(node, report, now);
             }
             Effect::End(node, how) => {
@@ -40,13 +40,13 @@ impl Owner {
         }
     }
 
-    fn start_or_adopt(&mut self, node: usize, start: &Start) -> Report {
-        if let Some(pid) = self.nodes[node].adopt() {
-            return Report::Adopted { pid };
-        }
+    fn start_node(&mut self, node: usize, start: &Start) -> Report {
         match self.nodes[node].start(start) {
             Ok(pid) => Report::Started { pid },
-            Err(error) => Report::NotStarted(Ending { how: format!("did not start: {error}"), ..Ending::default() }),
+            Err(error) => {
+                let hint = error.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
+                Report::NotStarted(Ending { how: format!("did not start: {error}{hint}"), ..Ending::default() })
+            }
         }
     }
 
@@ -79,7 +79,7 @@ pub(super) fn make_calls(client: &Client, calls: &[Call]) -> Result<Option<f64>,
             Call::Redial { address } => links::redial(client, address),
         };
 
-        // A refusal is final, unless the node is repairing its store. An adopted node may have no miner, for example.
+        // A refusal is final, unless the node is repairing its store. A program of the user may lack a method, for example.
         if answer.as_ref().is_err_and(|error| error.as_rpc().is_none_or(|refusal| refusal.code == IN_WARMUP)) {
             answer?;
         }

@@ -126,8 +126,6 @@ pub(crate) enum Call {
 pub(crate) enum Report {
     /// The owner has started it as it is desired now.
     Started { pid: u32 },
-    /// Somebody else has started it in the meantime.
-    Adopted { pid: u32 },
     /// Not even its process could be started.
     NotStarted(Ending),
     /// It answers at these addresses.
@@ -151,11 +149,6 @@ impl Observed {
             Report::Started { pid } => {
                 node.begin_start(&desired.nodes[index]);
                 node.process = Some(Process::new(pid, desired.rate(index), desired.ahead_seconds, now));
-            }
-            Report::Adopted { pid } => {
-                node.begin_start(&desired.nodes[index]);
-                node.process = Some(Process::new(pid, Rate { is_paused: false, ..desired.rate(index) }, 0, now));
-                return Some(Notice::Adopted { pid });
             }
             Report::NotStarted(ending) => {
                 node.begin_start(&desired.nodes[index]);
@@ -322,8 +315,6 @@ pub(crate) enum Notice {
     Killed,
     /// The node ended because somebody else asked it to. It stays down.
     Stopped,
-    /// Somebody else started the node in the meantime. It is looked after from now on.
-    Adopted { pid: u32 },
 }
 
 impl Notice {
@@ -344,7 +335,6 @@ impl Notice {
             }
             Notice::Killed => LocalizedMessage::new("notice.killed", stays_down()),
             Notice::Stopped => LocalizedMessage::new("notice.stopped", stays_down()),
-            Notice::Adopted { pid } => LocalizedMessage::new("notice.adopted", json!({ "name": name, "pid": pid })),
         }
     }
 }

@@ -5,16 +5,17 @@ use std::fs;
 use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use tally_local::testnet::NODE_LOCK_FILE;
 use tally_primitives::address::Address;
 use tally_primitives::hash::{BlockHash, LockHash};
 use tally_primitives::params::Params;
+use tally_process::files::{FileLock, open_lock_file};
 use tally_process::system::{End, signal};
 use tally_rpc::client::{Auth, Client};
 use tally_rpc::error::{IN_WARMUP, MISC_ERROR};
@@ -33,8 +34,7 @@ use crate::nodes::{Plan, Survey, our_processes};
 
 /// Writes `node.json`, then waits for as long as the tests run. Removes the file when asked to end.
 ///
-/// It uses only the shell's own commands, and never forks. A fork has the node's command line for a moment, so the
-/// owner would count or adopt it. It waits in a loop, because `read` would miss a signal that comes just before it.
+/// It waits in a loop, because `read` would miss a signal that comes just before it.
 const GOOD: &str = r#"
 trap 'exec rm -f "$dir/node.json"' TERM
 echo "{\"pid\":$$,\"listen\":\"127.0.0.1:4242\",\"rpc\":\"127.0.0.1:1\"}" > "$dir/node.json"
@@ -285,42 +285,27 @@ fn failed_starts_pause_longer_and_change_the_port() {
 }
 
 #[test]
-fn a_manually_started_node_is_adopted() {
+fn a_node_waits_until_its_directory_is_free() {
     let mut fixture = Fixture::start(GOOD, 1);
     fixture.crash();
+    let path = fixture.layout.node_dir("node-1").join(NODE_LOCK_FILE);
+    let lock = FileLock::acquire(|| open_lock_file(&path), Duration::ZERO).unwrap();
 
-    let mut manual = Command::new(&fixture.program);
-    manual.args(["run", "--data-dir"]).arg(fixture.layout.node_dir("node-1")).stdout(Stdio::null());
-    let mut manual = manual.spawn().unwrap();
-    // Its command line appears a moment after the start.
-    while our_processes(&fixture.layout).is_empty() {
-        thread::yield_now();
-    }
+    let notice = fixture.next_notice(MAX_RESTART_DELAY);
+    assert!(notice.contains("is in use by a process that the testnet has not started"), "{notice}");
+    assert!(fixture.layout.node_file("node-1").exists(), "the other node cannot be stopped without it");
 
-    fixture.expect_notice(MAX_RESTART_DELAY, &format!("node-1 was started by another program (pid {})", manual.id()));
-    fixture.expect_notice(Duration::ZERO, "node-1 runs again");
-    assert_eq!(fixture.pid(0), Some(manual.id()));
-
-    fixture.halt(Duration::ZERO);
-    assert!(manual.wait().unwrap().success());
+    drop(lock);
+    fixture.expect_notice(MAX_RESTART_DELAY, "node-1 runs again");
 }
 
 #[test]
-fn the_node_of_a_later_network_is_not_adopted() {
+fn no_node_starts_in_a_later_network() {
     let mut fixture = Fixture::start(GOOD, 1);
     fixture.crash();
     fs::remove_file(fixture.layout.lock_file()).unwrap();
 
-    let mut later = Command::new(&fixture.program);
-    later.args(["run", "--data-dir"]).arg(fixture.layout.node_dir("node-1")).stdout(Stdio::null());
-    let mut later = later.spawn().unwrap();
-    while our_processes(&fixture.layout).is_empty() {
-        thread::yield_now();
-    }
-
     fixture.expect_notice(MAX_RESTART_DELAY, "node-1 did not start");
-    later.kill().unwrap();
-    later.wait().unwrap();
 }
 
 #[test]

@@ -36,7 +36,7 @@ use crate::files::{Error, Kind, Layout, TemporaryDir, remove_all, remove_if_ther
 use crate::network::seed::Seed;
 use crate::network::{Programs, Settings};
 use crate::nodes::links::TIMEOUTS;
-use crate::nodes::{Survey, client, remove_traces};
+use crate::nodes::{Survey, client, remove_traces, require_only_ours};
 use crate::owner::{Event, Handle, Owner, Stage, Status};
 
 pub use launch::Options;
@@ -199,7 +199,11 @@ impl Testnet {
         remove_all(&self.layout.programs())?;
 
         // A control that was interrupted while it mined did not save the date of its blocks.
-        if self.is_temporary { delete_all(&self.layout) } else { self.owner.call(|owner| owner.write_settings()) }
+        if !self.is_temporary {
+            return self.owner.call(|owner| owner.write_settings());
+        }
+        require_only_ours(&self.layout)?;
+        delete_all(&self.layout)
     }
 
     /// Returns when no node runs, and none may start. Kills them as soon as `hurry` is true. Call it with the turn for

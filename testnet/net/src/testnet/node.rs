@@ -15,6 +15,7 @@ use super::relay::{Lag, PATIENCE};
 use crate::files::{Error, Kind};
 use crate::network::{MAX_RATE, NodeState};
 use crate::nodes::links::PATIENT;
+use crate::nodes::processes::require_unused;
 use crate::nodes::{client, patient_client};
 use crate::owner::DesiredNode;
 
@@ -90,6 +91,7 @@ impl<'a> NodeControl<'a> {
         }
         self.net.layout.check()?;
         self.check_settings()?;
+        require_unused(&self.net.layout, &self.name)?;
 
         let racing = self.links_to_rival_branches();
         self.net.links().cut(&racing);

@@ -12,7 +12,7 @@ use crate::files::{Error, Kind};
 use crate::network::saved::restore::{Decided, Plan, Reply, Request};
 use crate::network::saved::{self, replacement};
 use crate::network::{Conditions, Settings, rules};
-use crate::nodes::Observer;
+use crate::nodes::{Observer, require_only_ours};
 use crate::owner::Turn;
 
 /// Saves the network as [`Layout::saved`](crate::files::Layout::saved). Returns when the nodes answer again.
@@ -101,10 +101,11 @@ impl<'a> Restore<'a> {
     }
 }
 
-/// Waits for an earlier save or restore. Fails if a node that runs could not start again.
+/// Waits for an earlier save or restore. Fails if a node cannot be stopped, or could not start again.
 fn take_directory(net: &Testnet) -> Result<Turn, Error> {
     let turn = net.owner.turn(net.layout.dir().to_owned());
     require_running(net)?;
+    require_only_ours(&net.layout)?;
 
     let running = net.status().desired.wanted_nodes();
     running.into_iter().try_for_each(|index| NodeControl::new(net, index).check_settings())?;

@@ -4,8 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use tally_process::system::command_lines;
-use tally_system::network::{outcome, testnet, until};
+use tally_system::network::{outcome, processes_with, testnet, until};
 
 /// One question about a shell script that stands for a node.
 fn examine(script: &str, dir: &Path, patience: &str) -> Command {
@@ -13,13 +12,6 @@ fn examine(script: &str, dir: &Path, patience: &str) -> Command {
         testnet(["examine", "--json", "--rule", "HDR-05", "--patience", patience, "--", "sh", "-c", script]);
     command.arg("sh").arg(dir);
     command
-}
-
-/// The processes with this directory in their command line.
-fn processes(dir: &Path) -> Vec<u32> {
-    let name = dir.to_str().expect("text");
-    let lines = command_lines().into_iter();
-    lines.filter(|line| line.words.iter().any(|word| word.contains(name))).map(|line| line.pid).collect()
 }
 
 /// What the only answer says about the mistake.
@@ -44,7 +36,7 @@ fn everything_that_a_node_starts_ends_with_it() {
     let dir = tempfile::tempdir().expect("a directory");
     let came = mistake(&mut examine(FAMILY, dir.path(), "1"))["came"].clone();
     assert!(dir.path().join("started").exists());
-    assert_eq!(processes(dir.path()), Vec::<u32>::new());
+    assert_eq!(processes_with(dir.path()), Vec::<u32>::new());
     assert_eq!(came, "nobody listens there after 1 s (one that starts slowly needs a longer --patience)");
 }
 
@@ -53,9 +45,9 @@ fn a_killed_examiner_leaves_no_node() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut examiner = examine(FAMILY, dir.path(), "600").stdout(Stdio::null()).spawn().expect("it starts");
     // The examiner, its guard, the script and two children.
-    until("the node runs", || (processes(dir.path()).len() == 5).then_some(()));
+    until("the node runs", || (processes_with(dir.path()).len() == 5).then_some(()));
     examiner.kill().and_then(|()| examiner.wait()).expect("it ends");
-    until("the node ends", || processes(dir.path()).is_empty().then_some(()));
+    until("the node ends", || processes_with(dir.path()).is_empty().then_some(()));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use tally_net::nodes::processes::our_processes;
-use tally_system::network::{Background, Net, nodes, outcome, programs, testnet, until};
+use tally_system::network::{Background, Net, nodes, outcome, processes_with, programs, testnet, until};
 use tally_testing::isolated;
 
 fn down(dir: &Path, arguments: &[&str]) -> Command {
@@ -16,7 +16,7 @@ fn down(dir: &Path, arguments: &[&str]) -> Command {
 
 #[track_caller]
 fn assert_nothing_is_left(net: &tally_net::files::Layout) {
-    assert_eq!(our_processes(net), []);
+    assert_eq!(processes_with(net.dir()), [0; 0]);
     assert!(!net.state().exists());
     for name in ["node-1", "node-2"] {
         assert!(!net.node_file(name).exists(), "{name}/node.json is left");
@@ -114,7 +114,7 @@ fn up_stops_the_nodes_of_a_killed_one() {
     let net = Net::up(dir.path(), &["--nodes", "2"]);
     let running = our_processes(&layout);
     assert_eq!(running.len(), 2);
-    assert!(running.iter().all(|process| orphans.iter().all(|orphan| orphan.pid != process.pid)));
+    assert!(running.iter().all(|process| orphans.iter().all(|orphan| orphan.pid() != process.pid())));
     let layout = net.kill();
     let (code, stdout, _) = outcome(&mut down(dir.path(), &[]));
     assert_eq!((code, stdout.as_str()), (0, "{\"stopped\":2,\"deleted\":false}\n"));
@@ -169,6 +169,9 @@ fn a_dumb_terminal_gets_plain_lines() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_node_of_another_user_is_named() {
+    use std::os::unix::fs::PermissionsExt;
+
+    use tally_local::process_record::{self, RECORD_FILE};
     use tally_testing::skip;
     // Under root, it also changes the user.
     use tally_testing::unix::without_threads;
@@ -178,13 +181,19 @@ fn a_node_of_another_user_is_named() {
     }
 
     let dir = tempfile::tempdir().expect("a directory");
-    let gone = dir.path().join("net");
-    let mut stand_in = Command::new("sh");
-    stand_in.args(["-c", "read -r _", "sh", "--data-dir"]).arg(gone.join("node-1"));
-    let node = Background(stand_in.stdin(Stdio::piped()).spawn().expect("it starts"));
+    let data = dir.path().join("node-1");
+    let mut stand_in = Command::new("sleep");
+    stand_in.arg("600");
+    let node = process_record::start(stand_in, &data, &data.join("log")).expect("it starts");
+    std::fs::write(dir.path().join("settings.json"), "").expect("written");
+    // An untrusted directory is stopped without a change to its files, which that user could not make.
+    std::os::unix::fs::symlink("../elsewhere", dir.path().join("link")).expect("linked");
+    for path in [dir.path(), &data, &data.join(RECORD_FILE)] {
+        std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).expect("opened");
+    }
 
     let mut down = without_threads(programs().join("testnet"));
-    let (code, _, errors) = outcome(down.args(["down", "--dir"]).arg(&gone));
+    let (code, _, errors) = outcome(down.args(["down", "--dir"]).arg(dir.path()));
     assert_eq!(code, 1, "{errors}");
-    assert!(errors.contains(&format!("cannot stop node-1 (pid {})", node.0.id())), "{errors}");
+    assert!(errors.contains(&format!("cannot stop node-1 (pid {})", node.pid())), "{errors}");
 }

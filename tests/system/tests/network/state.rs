@@ -103,9 +103,8 @@ fn a_detached_network_runs_until_down() {
     assert!(code == 1 && stderr.contains("is in use by another"), "{stderr}");
 
     let layout = Layout::open(Some(&dir.path().join("testnet-data"))).expect("it was made");
-    let pid = tally_net::nodes::our_processes(&layout)[0].pid;
-    let node = tally_process::system::command_lines().into_iter().find(|line| line.pid == pid).expect("it runs");
-    assert!(node.words.join(" ").contains("--log debug"));
+    let pid = tally_net::nodes::our_processes(&layout)[0].pid();
+    assert!(tally_system::network::processes_with("--log\0debug").contains(&pid));
 
     assert!(run("status").1.contains("Control room: http://"));
     assert_eq!(run("kill node-1").0, 0);

@@ -11,6 +11,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tally_local::process_record::require_own_record;
 use tally_node_core::chain::ChainError;
 use tally_node_core::chain::signatures::Verification;
 use tally_node_core::node::discovery::buckets::Secret;
@@ -48,6 +49,7 @@ use crate::web;
 use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, cannot_start, hosts, open_socket};
 
 pub fn run(args: &RunArgs) -> Result<()> {
+    require_own_record().map_err(CommandError::failure)?;
     let config = Config::resolve(args)?;
     let bar = Bar::never_waiting(config.log.json);
     start_logging(&config.log, &bar)?;

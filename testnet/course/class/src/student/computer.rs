@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tally_class_core::words::SeatState;
 use tally_local::launch::NodeProcess;
+use tally_local::process_record;
 use tally_net::files::{self, Error, Layout, logs};
 use tally_net::network::wallets::{self, RpcEndpoint};
 use tally_net::network::{self, Addresses, Programs, Wallet, rules};
@@ -172,7 +173,7 @@ impl Computer {
         // Ctrl-C in a terminal reaches the whole process group. We stop the node ourselves.
         command.process_group(0);
         let log = layout.node_log(NODE);
-        let mut process = NodeProcess::start(command, &layout.node_dir(NODE), &log)?;
+        let mut process = process_record::start(command, &layout.node_dir(NODE), &log)?;
         let file = loop {
             match process.ready() {
                 Some(file) => break file,

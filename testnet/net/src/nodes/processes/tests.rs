@@ -1,44 +1,18 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 use std::{fs, thread};
 
+use tally_local::launch::NodeProcess;
+use tally_local::process_record::{self, ProcessRecord, RECORD_FILE};
+use tally_local::testnet::NODE_LOCK_FILE;
+use tally_process::files::{FileLock, open_lock_file};
 use tally_process::system::{End, signal};
+use tally_testing::until;
 
-use super::{OurProcess, end_ours, node_of, our_processes, process_of, stop_over_rpc};
-use crate::files::Layout;
-
-#[test]
-fn nodes_are_recognised_by_their_data_directory() {
-    let node = |line: &str| {
-        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        node_of(Path::new("/net"), &words)
-    };
-    assert_eq!(node("/bin/node run --data-dir /net/node-2 --listen x").as_deref(), Some("node-2"));
-    for other in [
-        "/bin/node run --data-dir /other/node-2",
-        "/bin/node run --data-dir /net2/node-2",
-        "/bin/node run --data-dir /net/node-2/x",
-        "/bin/node run --data-dir /net/nodes",
-        "vi /net/node-2",
-        "/bin/node run --data-dir",
-    ] {
-        assert_eq!(node(other), None, "{other}");
-    }
-}
-
-#[test]
-fn a_path_with_spaces_may_be_several_words() {
-    let line = "/my bin/node run --data-dir /my little net/node-2 --listen x";
-    let split: Vec<String> = line.split(' ').map(str::to_owned).collect();
-    let whole = ["/my bin/node", "run", "--data-dir", "/my little net/node-2", "--listen", "x"].map(str::to_owned);
-    for words in [&split[..], &whole] {
-        assert_eq!(node_of(Path::new("/my little net"), words).as_deref(), Some("node-2"));
-        assert_eq!(node_of(Path::new("/my"), words), None);
-    }
-}
+use super::{OurProcess, end_ours, our_processes, require_ended, stop_over_rpc};
+use crate::files::{Kind, Layout};
 
 #[test]
 fn only_the_very_node_is_stopped_over_rpc() {
@@ -71,40 +45,61 @@ pub(crate) fn answer_once(node: &TcpListener, outcome: &str) -> String {
     call["method"].as_str().unwrap_or_default().to_owned()
 }
 
+/// A recorded process that waits, after it has run these commands of the shell.
+fn start_node(layout: &Layout, node: &str, first: &str) -> NodeProcess {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("{first} echo ready; exec sleep 600")]);
+
+    let process = process_record::start(command, &layout.node_dir(node), &layout.node_log(node)).expect("started");
+    until("it is ready", || process.log().contains("ready").then_some(()));
+    process
+}
+
 #[test]
-fn only_nodes_of_this_network_are_ended() {
+fn recorded_nodes_are_ended_even_if_they_refuse() {
     let dir = tempfile::tempdir().expect("a directory");
     let layout = Layout::create(Some(dir.path())).expect("a layout");
-    assert!(our_processes(&layout).is_empty());
-    let start = |script: &str, data_dir: &Path| {
-        let mut command = Command::new("sh");
-        command.args(["-c", script, "sh", "--data-dir"]).arg(data_dir);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("started")
-    };
-    // They wait for a line that never comes.
-    let waiting = "echo ready; read -r _";
-    let stubborn = "trap '' TERM; echo ready; read -r _";
-    let mut polite = start(waiting, &layout.node_dir("node-1"));
-    let mut deaf = start(stubborn, &layout.node_dir("node-2"));
-    let mut stranger = start(waiting, Path::new("/elsewhere/node-1"));
-    for child in [&mut polite, &mut deaf, &mut stranger] {
-        // After this word, the script has set its trap.
-        use std::io::Read;
-        let mut word = [0; 5];
-        child.stdout.as_mut().expect("piped").read_exact(&mut word).expect("it says ready");
-    }
-    assert_eq!(process_of(&layout, "node-1"), Some(polite.id()));
+    let polite = start_node(&layout, "node-1", "");
+    let deaf = start_node(&layout, "node-2", "trap '' TERM;");
+
     let found = end_ours(&layout, Duration::from_millis(200));
-    let expected = |child: &std::process::Child, node: &str| OurProcess { pid: child.id(), node: node.to_owned() };
-    let mut all = vec![expected(&polite, "node-1"), expected(&deaf, "node-2")];
-    all.sort_by_key(|process| process.pid);
-    assert_eq!(found, all);
-    assert!(our_processes(&layout).is_empty());
-    assert!(!polite.wait().expect("ended").success());
-    assert!(!deaf.wait().expect("ended").success());
-    assert!(stranger.try_wait().expect("asked").is_none(), "another network's process was ended");
-    assert!(signal(stranger.id(), End::Kill));
-    stranger.wait().expect("ended");
+    assert_eq!(Vec::from_iter(found.iter().map(OurProcess::pid)), [polite.pid(), deaf.pid()]);
+    assert_eq!(our_processes(&layout), []);
+    require_ended(&layout).expect("nothing runs");
+}
+
+#[test]
+fn a_record_that_does_not_fit_ends_nothing() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let original = Layout::create(Some(&dir.path().join("original"))).expect("a layout");
+    let copy = Layout::create(Some(&dir.path().join("copy"))).expect("a layout");
+    let mut node = start_node(&original, "node-1", "");
+
+    let copied = ProcessRecord::read(&original.node_dir("node-1")).expect("a record");
+    let outdated =
+        ProcessRecord { start_time: Some("earlier".to_owned()), data_dir: copy.node_dir("node-1"), ..copied.clone() };
+    fs::create_dir(copy.node_dir("node-1")).expect("made");
+
+    for record in [copied, outdated] {
+        let text = serde_json::to_string(&record).expect("JSON");
+        fs::write(copy.node_dir("node-1").join(RECORD_FILE), text).expect("written");
+        assert_eq!(end_ours(&copy, Duration::ZERO), [], "{record:?}");
+    }
+    assert_eq!(node.status().expect("asked"), None);
+}
+
+#[test]
+fn a_lock_without_a_record_is_only_reported() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let layout = Layout::create(Some(dir.path())).expect("a layout");
+    fs::create_dir(layout.node_dir("node-1")).expect("made");
+    let path = layout.node_dir("node-1").join(NODE_LOCK_FILE);
+    let _lock = FileLock::acquire(|| open_lock_file(&path), Duration::ZERO).expect("nobody else has it");
+
+    assert_eq!(end_ours(&layout, Duration::ZERO), []);
+    let error = require_ended(&layout).expect_err("it is in use");
+    assert_eq!(error.kind(), Kind::InUse);
+    assert!(error.hint().expect("a hint").contains("`node rpc --data-dir "));
 }
 
 #[test]
