@@ -22,6 +22,9 @@ pub struct NetworkState {
     pub down: Vec<usize>,
     /// Nodes that run, but do not answer.
     pub silent: Vec<usize>,
+    /// Those of both kinds that fail again and again, each with its last reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failing: BTreeMap<usize, String>,
     pub cut_links: usize,
     /// Nodes that run a program of the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -139,6 +142,7 @@ impl NetworkState {
             mining,
             down: with(NodeStatus::Down),
             silent: with(NodeStatus::Silent),
+            failing: BTreeMap::new(),
             cut_links,
             own_programs: Vec::new(),
             banning: BTreeMap::new(),
@@ -183,16 +187,35 @@ impl NetworkState {
             let restart = format!("restart {}", node_name(*first));
             sentences.push(Sentence::new("condition.own-program", listed(&self.own_programs)).with_command(&restart));
         }
-        if let Some(first) = self.down.first() {
-            let start = format!("start {}", node_name(*first));
-            sentences.push(Sentence::new("condition.down", listed(&self.down)).with_command(&start));
-        }
-        if let Some(first) = self.silent.first() {
-            let logs = format!("logs {}", node_name(*first));
-            sentences.push(Sentence::new("condition.silent", listed(&self.silent)).with_command(&logs));
-        }
+        sentences.extend(self.about_missing_nodes());
         if self.cut_links > 0 && !matches!(self.agreement, Agreement::Split { .. }) {
             sentences.push(Sentence::new("condition.cut", json!({ "count": self.cut_links })).with_command("heal"));
+        }
+        sentences
+    }
+
+    /// The nodes that keep failing, are down, or do not answer.
+    fn about_missing_nodes(&self) -> Vec<Sentence> {
+        let logs = |node: &usize| format!("logs {}", node_name(*node));
+        let others =
+            |nodes: &[usize]| Vec::from_iter(nodes.iter().copied().filter(|node| !self.failing.contains_key(node)));
+        let mut sentences = Vec::new();
+
+        if let Some((first, reason)) = self.failing.first_key_value() {
+            let mut values = listed(&Vec::from_iter(self.failing.keys().copied()));
+            values["reason"] = json!(reason);
+            sentences.push(Sentence::new("condition.failing", values).with_command(&logs(first)));
+        }
+
+        let down = others(&self.down);
+        if let Some(first) = down.first() {
+            let start = format!("start {}", node_name(*first));
+            sentences.push(Sentence::new("condition.down", listed(&down)).with_command(&start));
+        }
+
+        let silent = others(&self.silent);
+        if let Some(first) = silent.first() {
+            sentences.push(Sentence::new("condition.silent", listed(&silent)).with_command(&logs(first)));
         }
         sentences
     }

@@ -2,8 +2,9 @@
 
 use tally_local::testnet::{self, LocalNode, NodeError};
 use tally_net::files::{Error, Layout};
-use tally_net::network::Settings;
+use tally_net::network::{Addresses, Settings, last_addresses};
 use tally_process::lines::say;
+use tally_testnet_core::topology::node_name;
 
 const FIRST: &str = "node-1";
 
@@ -34,4 +35,14 @@ pub fn running(layout: &Layout, named: Option<&str>) -> Result<LocalNode, Error>
         say(&format!("note: {wanted} is down, so this uses {}", node.name));
     }
     Ok(node)
+}
+
+/// A note for each node that has other ports than `before`. Scripts and miners may still use the old ones.
+pub fn moved_ports(layout: &Layout, before: &[Option<Addresses>]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (index, now) in last_addresses(layout).into_iter().enumerate() {
+        let (Some(Some(before)), Some(now)) = (before.get(index), now) else { continue };
+        notes.extend(before.describe_move(&node_name(index), &now).map(|text| format!("note: {text}")));
+    }
+    notes
 }

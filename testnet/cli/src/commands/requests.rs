@@ -10,10 +10,13 @@ use std::time::Duration;
 
 use tally_control_room::access::{self, Client};
 use tally_net::files::{Error, Layout};
+use tally_net::network::last_addresses;
 use tally_process::lines::say;
 use tally_process::{signals, threads};
 use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
+
+use super::nodes::moved_ports;
 
 /// After this time without an answer, the user learns why nothing happens.
 const PATIENCE: Duration = Duration::from_secs(4);
@@ -46,9 +49,11 @@ pub fn send<T>(layout: &Layout, request: impl FnOnce() -> Result<T, Error>) -> R
         note_later_silence(layout.clone());
     });
 
+    let addresses = last_addresses(layout);
     IS_PENDING.store(true, Ordering::SeqCst);
     let answer = request();
     IS_PENDING.store(false, Ordering::SeqCst);
+    moved_ports(layout, &addresses).iter().for_each(|note| say(note));
 
     if matches!(answer, Err(Error::NotRunning { .. })) {
         say("warning: the request got no answer, and may have been carried out; check before you repeat it");

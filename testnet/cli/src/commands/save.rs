@@ -66,12 +66,18 @@ fn save_running(layout: &Layout, file: &Path) -> Result<(), Error> {
     // Before any node stops.
     NewFile::create_among_others(file).map_err(Error::file("write", file))?;
 
-    requests::send(layout, || access::save(layout))?;
+    let restarted = match requests::send(layout, || access::save(layout)) {
+        Err(error) if !error.failure().facts.contains_key("saved") => return Err(error),
+        restarted => restarted,
+    };
+
     let saved = layout.saved();
     let moved = replace_file(&saved, file).and_then(|()| sync_name(file)).or_else(|_| copy(&saved, file));
     // After a failure too: it would only fill the disk.
     files::remove_if_there(&saved)?;
-    moved.map_err(Error::file("write", file))
+    moved.map_err(Error::file("write", file))?;
+
+    restarted.map_err(|error| error.after(&format!("the network is saved as {}", file.display())))
 }
 
 /// For a file on another drive, where it cannot be moved to.

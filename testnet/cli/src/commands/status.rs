@@ -66,12 +66,16 @@ pub fn current_state(layout: &Layout) -> NetworkState {
 fn find_processes(layout: &Layout) -> Result<State, Error> {
     let saved = State::load(layout)?;
     let alive = our_processes(layout);
-    if alive.is_empty() && !(saved.is_some() && layout.is_locked()?) {
+    let is_up = saved.is_some() && layout.is_locked()?;
+    if alive.is_empty() && !is_up {
         require_only_ours(layout)?;
         return Err(layout.not_running());
     }
 
     let mut state = saved.unwrap_or_default();
+    if !is_up {
+        state.failing.clear();
+    }
     if state.nodes.is_empty() {
         let unknown = |name| NodeState { name, pid: None, addresses: None };
         state.nodes = nodes::names(layout)?.into_iter().map(unknown).collect();
@@ -177,7 +181,10 @@ impl Report {
 
     pub fn require_answer(&self) -> Result<(), Error> {
         if self.state.agreement == Agreement::NoAnswer {
-            let hint = format!("`testnet restart node-1{}` starts one", self.dir_option);
+            let hint = match self.state.failing.values().next() {
+                Some(reason) => reason.clone(),
+                None => format!("`testnet restart node-1{}` starts one", self.dir_option),
+            };
             return Err(Error::new(Kind::NodeUnreachable, "no node answers").with_hint(&hint));
         }
         Ok(())

@@ -1271,6 +1271,7 @@ export const de = {
     "condition.alone": "{names} {count|ist|sind} auf diesem Zweig allein.",
     "condition.own-program": "Knoten {numbers} {count|läuft|laufen} mit einem eigenen Programm.",
     "condition.down": "Knoten {numbers} {count|ist|sind} aus.",
+    "condition.failing": "Knoten {numbers} {count|fällt|fallen} immer wieder aus: {reason}.",
     "condition.silent": "Knoten {numbers} {count|antwortet|antworten} nicht.",
     "condition.cut": "{count|# Verbindung ist|# Verbindungen sind} getrennt.",
     "condition.slowed": "Die Miner arbeiten mit {percent} % ihres Tempos.",
@@ -1284,6 +1285,7 @@ export const de = {
     "notice.crashed": "{name} ist ausgefallen ({how}) und startet in {pause} neu{log}",
     "notice.killed": "{name} wurde abgeschossen und bleibt aus; {command} startet ihn wieder",
     "notice.stopped": "{name} wurde angehalten; {command} startet ihn wieder",
+    "notice.lost-port": "Ein anderes Programm belegt einen Port von {name}; der Knoten bekommt einen neuen",
     "notice.attack-failed": "Der Angriff ist gescheitert: {log}",
 
     "item.payment": "Zahlung {id}",

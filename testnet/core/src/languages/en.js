@@ -1271,6 +1271,7 @@ export const en = {
     "condition.alone": "{names} {count|is|are} alone on that branch.",
     "condition.own-program": "{count|Node|Nodes} {numbers} {count|runs|run} your program.",
     "condition.down": "{count|Node|Nodes} {numbers} {count|is|are} down.",
+    "condition.failing": "{count|Node|Nodes} {numbers} {count|keeps|keep} failing: {reason}.",
     "condition.silent": "{count|Node|Nodes} {numbers} {count|does|do} not answer.",
     "condition.cut": "{count|# link is|# links are} cut.",
     "condition.slowed": "The miners work at {percent} % of their speed.",
@@ -1284,6 +1285,7 @@ export const en = {
     "notice.crashed": "{name} {how}; it starts again in {pause}{log}",
     "notice.killed": "{name} was killed and stays down; {command} starts it again",
     "notice.stopped": "{name} was stopped; {command} starts it again",
+    "notice.lost-port": "another program has taken a port of {name}, which gets a new one",
     "notice.attack-failed": "the attack failed: {log}",
 
     "item.payment": "payment {id}",

@@ -46,6 +46,14 @@ fn missing_nodes_can_split_a_network() {
 }
 
 #[test]
+fn a_failing_node_is_not_told_to_start() {
+    let mut state = NetworkState::new(&[at(1, 0), NodeStatus::Down], &links(2), 0, RUNNING);
+    state.failing.insert(1, "node-2 ended with exit code 1".to_owned());
+
+    assert_eq!(state.lines()[1..], ["Node 2 keeps failing: node-2 ended with exit code 1. `testnet logs node-2`"]);
+}
+
+#[test]
 fn a_refusal_names_nodes_block_and_rule() {
     let branch = RefusedBranch {
         hash: BlockHash::ZERO,

@@ -124,6 +124,17 @@ impl Error {
         Error::Refused(Failure { hint: Some(hint.to_owned()), ..self.failure() })
     }
 
+    /// The same error after a part of the work is done, such as "the network is restored".
+    pub fn after(self, done: &str) -> Error {
+        let failure = self.failure();
+        Error::Refused(Failure { message: format!("{done}, but {}", failure.message), ..failure })
+    }
+
+    /// Adds fields for programs.
+    pub fn with_facts(self, facts: Value) -> Error {
+        Error::Refused(self.failure().with_facts(facts))
+    }
+
     pub fn bad(reason: impl Into<String>) -> Error {
         Refusal::unfit(reason.into()).into()
     }

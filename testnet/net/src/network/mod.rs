@@ -10,8 +10,7 @@ pub mod seed;
 pub mod wallets;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::ValueEnum;
@@ -252,6 +251,9 @@ pub struct State {
     /// The nodes that run a program of the user, by index.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub own_programs: BTreeMap<usize, Version>,
+    /// The nodes that fail again and again, each with its last reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failing: BTreeMap<usize, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -298,11 +300,27 @@ impl Addresses {
         self.web.map(|web| format!("http://{web}"))
     }
 
-    /// Whether a program listens at one of them.
-    pub(crate) fn is_any_in_use(&self) -> bool {
-        let is_in_use = |address| TcpListener::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse);
-        [self.listen, self.rpc].into_iter().chain(self.web).chain(self.stratum).any(is_in_use)
+    /// A sentence about the ports of this node that are different `now`. `None` if all are the same.
+    pub fn describe_move(&self, node: &str, now: &Addresses) -> Option<String> {
+        let describe = |purpose: &str, before: Option<SocketAddr>, now: Option<SocketAddr>| {
+            let (before, now) = before.zip(now).filter(|(before, now)| before.port() != now.port())?;
+            Some(format!("for {purpose} from {} to {}", before.port(), now.port()))
+        };
+        let moves = [
+            describe("peers", Some(self.listen), Some(now.listen)),
+            describe("RPC", Some(self.rpc), Some(now.rpc)),
+            describe("the explorer", self.web, now.web),
+            describe("Stratum", self.stratum, now.stratum),
+        ];
+
+        let moves = Vec::from_iter(moves.into_iter().flatten()).join(", and ");
+        (!moves.is_empty()).then(|| format!("another program has taken a port of {node}, so it has moved {moves}"))
     }
+}
+
+/// The addresses that each node has, or had last. Empty if the file is missing or damaged.
+pub fn last_addresses(layout: &Layout) -> Vec<Option<Addresses>> {
+    files::json_in(&layout.ports()).unwrap_or_default()
 }
 
 impl State {

@@ -51,14 +51,20 @@ pub struct Ending {
     /// A verb phrase, such as "ended with exit code 1".
     pub how: String,
     pub last_log_lines: Vec<String>,
-    /// Whether another program listens at one of the addresses that the node was given.
-    pub has_lost_port: bool,
+    /// If another program has taken a port that the node was given: its addresses without that port.
+    pub free_addresses: Option<Addresses>,
 }
 
 impl Ending {
     /// For a caller that cannot do without the node.
     pub(crate) fn to_error(&self, name: &str) -> Error {
-        Error::NodeFailed { name: name.to_owned(), how: self.how.clone(), log: self.last_log_lines.join(" / ") }
+        // A node's error and its hint come last. The lines before them are about its start.
+        let first = self.last_log_lines.iter().position(|line| line.starts_with("error: ")).unwrap_or(0);
+        Error::NodeFailed {
+            name: name.to_owned(),
+            how: self.how.clone(),
+            log: self.last_log_lines[first..].join(" / "),
+        }
     }
 }
 
@@ -139,8 +145,13 @@ impl Node {
             is_clean: status.is_some_and(|status| status.success()),
             how: status.map_or_else(|| "ended".to_owned(), describe),
             last_log_lines: files::last_lines(&self.layout.node_log(name), self.log_start, LOG_LINES),
-            has_lost_port: !is_told_to_end && self.start.addresses.is_some_and(|addresses| addresses.is_any_in_use()),
+            free_addresses: if is_told_to_end { None } else { self.free_addresses() },
         })
+    }
+
+    fn free_addresses(&self) -> Option<Addresses> {
+        let given = self.start.addresses?;
+        Some(self.plan.without_taken_ports(given)).filter(|free| *free != given)
     }
 
     pub fn rotate_log(&mut self) {

@@ -1,6 +1,6 @@
 //! How a node is started, the first time and after a crash.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -84,6 +84,26 @@ impl Plan {
             closed: false,
             computer: None,
         }
+    }
+
+    /// The same addresses, with port 0 in place of each that another program has taken. A port that the user has chosen
+    /// stays.
+    pub(super) fn without_taken_ports(&self, mut addresses: Addresses) -> Addresses {
+        let mut movable = Vec::new();
+        if self.ports.is_none() {
+            movable.extend([&mut addresses.listen, &mut addresses.rpc]);
+            movable.extend(&mut addresses.web);
+        }
+        if self.stratum.is_some_and(|stratum| stratum.port() == 0) {
+            movable.extend(&mut addresses.stratum);
+        }
+
+        for address in movable {
+            if TcpListener::bind(*address).is_err() {
+                address.set_port(0);
+            }
+        }
+        addresses
     }
 
     /// Starts the node without any peers.

@@ -85,6 +85,7 @@ impl Survey {
 
         let mut state = NetworkState::new(&nodes, links, processes.cut.len(), mining);
         state.own_programs = processes.own_programs.keys().copied().collect();
+        state.failing.clone_from(&processes.failing);
         state
     }
 

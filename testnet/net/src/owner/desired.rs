@@ -89,6 +89,14 @@ impl Desired {
         self.nodes[node].restarts += 1;
     }
 
+    /// Lets the nodes start again, also those that wait after a crash.
+    pub(crate) fn end_halt(&mut self) {
+        self.halt = None;
+        for node in self.wanted_nodes() {
+            self.restart(node);
+        }
+    }
+
     pub(crate) fn set_hash_rate(&mut self, node: usize, hash_rate: f64) {
         self.nodes[node].hash_rate = hash_rate;
         self.nodes[node].rate_version += 1;

@@ -119,12 +119,11 @@ impl Owner {
             is_isolated: true,
             ..Desired::default()
         };
-        let observe = |plan: &Plan| ObservedNode { next_addresses: plan.preferred, ..ObservedNode::default() };
         let (sender, requests) = channel();
 
         Owner {
             desired,
-            observed: Observed { nodes: plans.iter().map(observe).collect() },
+            observed: Observed { nodes: plans.iter().map(|plan| ObservedNode::new(plan.preferred)).collect() },
             stage: Stage::Starting,
             is_restoring: false,
             nodes: plans.into_iter().map(|plan| Node::new(&layout, plan)).collect(),

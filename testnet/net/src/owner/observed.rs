@@ -13,9 +13,12 @@ use super::desired::{Desired, DesiredNode, Rate};
 use crate::network::Addresses;
 use crate::nodes::Ending;
 
-/// The pause before a crashed node is started again. It doubles with each start that fails.
+/// The pause before a crashed node is started again. It doubles with each failure in a row.
 pub(super) const RESTART_DELAY: Duration = Duration::from_millis(500);
 pub(super) const MAX_RESTART_DELAY: Duration = Duration::from_secs(10);
+
+/// A node that has answered for this long has recovered from its earlier failures.
+pub(super) const RECOVERED_AFTER: Duration = Duration::from_secs(10);
 
 /// A node that hangs carries out its waiting calls when it continues, in any order. So a call that got no answer is
 /// repeated until this many in a row were answered.
@@ -43,7 +46,10 @@ pub(crate) struct ObservedNode {
     pub restarts: u32,
     /// After a crash, the earliest time for the next start.
     pub retry_at: Option<Instant>,
-    pub failed_starts: u32,
+    /// Its crashes and failed starts in a row.
+    failures: u32,
+    /// Whether it has failed twice in a row, and has not answered since. A single failure may be bad luck.
+    keeps_failing: bool,
     /// How it has last ended by itself, or has failed to start. A restart on request clears it.
     pub failure: Option<Ending>,
 }
@@ -52,6 +58,7 @@ pub(crate) struct ObservedNode {
 pub(crate) struct Process {
     pub pid: u32,
     pub phase: Phase,
+    ready_at: Option<Instant>,
     pub rate: Told<Rate>,
     pub ahead_seconds: Told<u32>,
     /// Whether it dials, for each address that it was ever told.
@@ -154,7 +161,7 @@ impl Observed {
                 node.begin_start(&desired.nodes[index]);
                 return Some(node.fail_start(&mut desired.nodes[index], ending, now));
             }
-            Report::Ready(addresses) => return node.become_ready(addresses),
+            Report::Ready(addresses) => return node.become_ready(addresses, now),
             Report::ToldToEnd(how) => node.process.as_mut()?.phase = Phase::Ending { how, since: now },
             Report::Ended(ending) => return node.end(&mut desired.nodes[index], ending, now),
             Report::Called => {
@@ -201,22 +208,36 @@ impl Observed {
 }
 
 impl ObservedNode {
+    /// A node that has not run yet, and should get these addresses.
+    pub fn new(preferred: Option<Addresses>) -> ObservedNode {
+        ObservedNode { next_addresses: preferred, ..ObservedNode::default() }
+    }
+
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(|process| process.pid)
+    }
+
+    /// Why it keeps failing. `None` if it does not, or if a control has asked for a new attempt.
+    pub fn lasting_failure(&self, wanted: &DesiredNode) -> Option<&Ending> {
+        let is_failing = self.keeps_failing && wanted.should_run && self.restarts == wanted.restarts;
+        if is_failing { self.failure.as_ref() } else { None }
     }
 
     fn begin_start(&mut self, wanted: &DesiredNode) {
         self.retry_at = None;
         if self.restarts != wanted.restarts {
             self.restarts = wanted.restarts;
+            self.failures = 0;
+            self.keeps_failing = false;
             self.failure = None;
         }
     }
 
-    fn become_ready(&mut self, addresses: Addresses) -> Option<Notice> {
+    fn become_ready(&mut self, addresses: Addresses, now: Instant) -> Option<Notice> {
         let process = self.process.as_mut()?;
         process.phase = Phase::Ready;
-        self.failed_starts = 0;
+        process.ready_at = Some(now);
+        self.keeps_failing = false;
         self.next_addresses = Some(addresses);
 
         let has_run_before = self.addresses.replace(addresses).is_some();
@@ -224,37 +245,42 @@ impl ObservedNode {
     }
 
     fn end(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Option<Notice> {
-        match self.process.take()?.phase {
+        let process = self.process.take()?;
+        if process.ready_at.is_some_and(|ready_at| now >= ready_at + RECOVERED_AFTER) {
+            self.failures = 0;
+        }
+
+        match process.phase {
             Phase::Ending { .. } => (!wanted.should_run).then_some(Notice::Killed),
             Phase::Ready if ending.is_clean => {
                 wanted.should_run = false;
                 self.failure = Some(ending);
                 Some(Notice::Stopped)
             }
-            Phase::Ready => Some(self.crash(ending, RESTART_DELAY, now)),
-            // These were the ports of the last `up`. Another program may have taken one just now.
-            Phase::Starting if self.addresses.is_none() && self.next_addresses.take().is_some() => None,
+            Phase::Ready => Some(self.crash(ending, now)),
+            // That is not the node's fault, so it starts again at once.
+            Phase::Starting if ending.free_addresses.is_some() => {
+                self.next_addresses = ending.free_addresses;
+                Some(Notice::LostPort)
+            }
             Phase::Starting => Some(self.fail_start(wanted, ending, now)),
         }
     }
 
-    /// The next start takes free ports, because a port may have been the cause. But if a program of the user was, the
-    /// node returns to the usual program, at its usual addresses.
+    /// If a program of the user has failed, the node returns to the usual program.
     fn fail_start(&mut self, wanted: &mut DesiredNode, ending: Ending, now: Instant) -> Notice {
-        let pause = RESTART_DELAY.saturating_mul(1 << self.failed_starts.min(10)).min(MAX_RESTART_DELAY);
-
-        if !ending.has_lost_port && wanted.own_program.take().is_some() {
-            self.failed_starts = 0;
-            self.next_addresses = self.addresses;
-        } else {
-            self.failed_starts += 1;
-            self.next_addresses = None;
+        if wanted.own_program.take().is_some() {
+            self.failures = 0;
         }
-        self.crash(ending, pause, now)
+        self.crash(ending, now)
     }
 
-    fn crash(&mut self, ending: Ending, pause: Duration, now: Instant) -> Notice {
+    fn crash(&mut self, ending: Ending, now: Instant) -> Notice {
+        let pause = RESTART_DELAY.saturating_mul(1 << self.failures.min(10)).min(MAX_RESTART_DELAY);
         self.retry_at = Some(now + pause);
+
+        self.keeps_failing = self.failures > 0;
+        self.failures += 1;
         self.failure = Some(ending.clone());
         Notice::Crashed { ending, pause }
     }
@@ -265,6 +291,7 @@ impl Process {
         Process {
             pid,
             phase: Phase::Starting,
+            ready_at: None,
             rate: Told::new(rate, now),
             ahead_seconds: Told::new(ahead_seconds, now),
             dials: BTreeMap::new(),
@@ -311,6 +338,8 @@ pub(crate) enum Notice {
     Ready { pid: u32, has_run_before: bool },
     /// The node ended without being asked to, or did not start. It is started again after a pause.
     Crashed { ending: Ending, pause: Duration },
+    /// Another program has taken one of the node's ports. It is started again with another one.
+    LostPort,
     /// A control killed the node. It stays down.
     Killed,
     /// The node ended because somebody else asked it to. It stays down.
@@ -333,6 +362,7 @@ impl Notice {
                 let pause = format!("{} s", pause.as_secs_f64());
                 LocalizedMessage::new("notice.crashed", json!({ "name": name, "how": how, "pause": pause, "log": log }))
             }
+            Notice::LostPort => LocalizedMessage::new("notice.lost-port", json!({ "name": name })),
             Notice::Killed => LocalizedMessage::new("notice.killed", stays_down()),
             Notice::Stopped => LocalizedMessage::new("notice.stopped", stays_down()),
         }

@@ -55,6 +55,19 @@ impl Status {
         nodes.find_map(|(index, node)| Some(node.failure.as_ref()?.to_error(&node_name(index)))).map_or(Ok(()), Err)
     }
 
+    /// Fails with the node's own reason if it keeps failing.
+    pub(crate) fn require_not_failing(&self, node: usize) -> Result<(), Error> {
+        let failure = self.observed.nodes[node].lasting_failure(&self.desired.nodes[node]);
+        failure.map_or(Ok(()), |ending| Err(ending.to_error(&node_name(node))))
+    }
+
+    /// The open links, except those of nodes that keep failing.
+    pub(crate) fn expected_links(&self) -> Vec<Link> {
+        let mut links = self.desired.open_links();
+        links.retain(|link| ![link.from, link.to].iter().any(|node| self.processes.failing.contains_key(node)));
+        links
+    }
+
     /// What a saved network needs to continue as this one is now.
     pub(crate) fn conditions(&self) -> Conditions {
         let desired = &self.desired;
@@ -93,7 +106,13 @@ impl Owner {
             cut: self.desired.cut_links(),
             mining: self.mining(),
             own_programs: self.desired.nodes.iter().enumerate().filter_map(own_program).collect(),
+            failing: (0..self.nodes.len()).filter_map(|node| Some((node, self.why_failing(node)?))).collect(),
         }
+    }
+
+    fn why_failing(&self, node: usize) -> Option<String> {
+        let ending = self.observed.nodes[node].lasting_failure(&self.desired.nodes[node])?;
+        Some(ending.to_error(&node_name(node)).to_string())
     }
 
     fn mining(&self) -> Mining {

@@ -23,7 +23,7 @@ use tally_testnet_core::state::{Mining, NetworkState};
 use tally_testnet_core::topology::node_name;
 
 use super::effects::make_calls;
-use super::observed::{Call, MAX_RESTART_DELAY, RESTART_DELAY};
+use super::observed::{Call, MAX_RESTART_DELAY, RECOVERED_AFTER};
 use super::reconcile::STOP_LIMIT;
 use super::surveys::{NEWS_PAUSE, USUAL_PAUSE};
 use super::{Claim, Event, IDLE_INTERVAL, Owner, Stage};
@@ -151,11 +151,14 @@ impl Fixture {
         assert_eq!(self.notice(), None);
     }
 
-    fn crash(&mut self) {
+    /// Returns the pause that follows.
+    fn crash(&mut self) -> String {
         assert!(signal(self.pid(0).unwrap(), End::Kill));
         let notice = self.next_notice(Duration::ZERO);
-        assert!(notice.starts_with("node-1 was killed (signal 9); it starts again in 0.5 s\n"), "{notice}");
         assert!(notice.ends_with("its log: it starts"), "{notice}");
+
+        let pause = notice.strip_prefix("node-1 was killed (signal 9); it starts again in ").expect(&notice);
+        pause.lines().next().unwrap().to_owned()
     }
 
     fn halt(&mut self, later: Duration) {
@@ -212,7 +215,7 @@ fn a_crashed_node_restarts_at_its_old_address() {
         fixture.crash();
         assert_eq!(fixture.pid(0), None);
 
-        fixture.expect_notice(RESTART_DELAY, "node-1 runs again");
+        fixture.expect_notice(MAX_RESTART_DELAY, "node-1 runs again");
         assert_ne!(fixture.pid(0), old);
         assert_eq!(fixture.starts("node-1").len(), 1 + round);
     }
@@ -261,20 +264,45 @@ fn a_restart_on_request_is_not_a_crash() {
 }
 
 #[test]
-fn failed_starts_pause_longer_and_change_the_port() {
+fn crashes_pause_longer_until_the_node_recovers() {
     let mut fixture = Fixture::start(GOOD, 1);
-    fixture.set_script("echo 'error: port 4242 is in use'; exit 1");
+    for pause in ["0.5 s", "1 s", "2 s"] {
+        assert_eq!(fixture.crash(), pause);
+        fixture.expect_notice(MAX_RESTART_DELAY, "node-1 runs again");
+    }
+
+    fixture.round(RECOVERED_AFTER);
+    assert_eq!(fixture.crash(), "0.5 s");
+}
+
+#[test]
+fn a_node_leaves_a_taken_port() {
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut fixture = Fixture::start(&GOOD.replace("127.0.0.1:4242", &taken.local_addr().unwrap().to_string()), 1);
+    fixture.set_script(&format!("[ $listen = 127.0.0.1:0 ] || exit 1\n{GOOD}"));
     fixture.crash();
 
-    for seconds in ["0.5", "1", "2", "4", "8", "10"] {
+    fixture.expect_notice(MAX_RESTART_DELAY, "another program has taken a port of node-1");
+    fixture.expect_notice(Duration::ZERO, "node-1 runs again");
+}
+
+#[test]
+fn failed_starts_pause_longer_and_are_published() {
+    // No program of this machine can have taken port 0.
+    let mut fixture = Fixture::start(&GOOD.replace(":4242", ":0").replace(":1\\", ":0\\"), 1);
+    fixture.set_script("echo 'error: the disk is full'; exit 1");
+    fixture.crash();
+
+    for seconds in ["1", "2", "4", "8", "10", "10"] {
         let notice = fixture.next_notice(MAX_RESTART_DELAY);
         assert!(
             notice.starts_with(&format!("node-1 ended with exit code 1; it starts again in {seconds} s\n")),
             "{notice}"
         );
-        assert!(notice.ends_with("its log: error: port 4242 is in use"), "{notice}");
+        assert!(notice.ends_with("its log: error: the disk is full"), "{notice}");
     }
-    assert_eq!(fixture.starts("node-1")[1..3], ["127.0.0.1:4242", "127.0.0.1:0"]);
+    let reason = "node-1 ended with exit code 1; its log ends with: error: the disk is full";
+    assert_eq!(fixture.owner.processes().failing[&0], reason);
 
     fs::remove_file(&fixture.program).unwrap();
     fixture.expect_notice(MAX_RESTART_DELAY, "node-1 did not start: cannot start ");
@@ -282,6 +310,7 @@ fn failed_starts_pause_longer_and_change_the_port() {
     symlink(SCRIPTED, &fixture.program).unwrap();
     fixture.set_script(GOOD);
     fixture.expect_notice(MAX_RESTART_DELAY, "node-1 runs again");
+    assert!(fixture.owner.processes().failing.is_empty());
 }
 
 #[test]

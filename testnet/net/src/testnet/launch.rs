@@ -109,6 +109,7 @@ impl Testnet {
             conditions.speed = usual_speed;
         }
 
+        let preferred_addresses = plans.iter().map(|plan| plan.preferred).collect();
         let mut owner = Owner::new(claim, settings.clone(), params.spacing_seconds, plans, homes);
         owner.continue_from(&settings, &conditions)?;
         for index in startable_nodes(&layout, &settings, note)? {
@@ -123,6 +124,7 @@ impl Testnet {
             layout,
             programs,
             settings,
+            preferred_addresses,
             spacing_seconds: params.spacing_seconds,
             seed: Seed::of(&params),
             usual_speed,
@@ -364,16 +366,15 @@ fn choose_old(settings: &mut Settings, params: &Params, options: &Options) -> Re
 
 /// All nodes mine for the miners' wallet.
 fn plans(layout: &Layout, settings: &Settings, programs: &Programs, options: &Options) -> Result<Vec<Plan>, Error> {
-    // If the file is damaged, the nodes only get other ports.
     let has_fixed_ports = options.base_port.is_some() || !options.routers.is_empty();
-    let last: Vec<Option<Addresses>> = json_in(&layout.ports()).filter(|_| !has_fixed_ports).unwrap_or_default();
+    let last = if has_fixed_ports { Vec::new() } else { network::last_addresses(layout) };
 
     let plan = |number: u8| {
         let name = node_name(number.into());
         let stratum = options.stratum.filter(|_| number == 0);
         Ok(Plan {
             ports: options.base_port.map(|base| fixed_ports(base, number, &name)).transpose()?,
-            preferred: last.get(usize::from(number)).copied().flatten().map(|last| still_free(last, stratum)),
+            preferred: last.get(usize::from(number)).copied().flatten().map(|last| with_last_ports(last, stratum)),
             log: options.log.clone(),
             index_engine: settings.index_engine,
             stratum,
@@ -395,12 +396,9 @@ fn fixed_ports(base: u16, number: u8, name: &str) -> Result<Ports, Error> {
     Ok(ports)
 }
 
-/// A node's last addresses, with port 0 in place of those that another program has taken.
-fn still_free(last: Addresses, stratum: Option<SocketAddr>) -> Addresses {
-    let at = |any: SocketAddr, last: SocketAddr| {
-        let again = SocketAddr::new(any.ip(), last.port());
-        if TcpListener::bind(again).is_ok() { again } else { any }
-    };
+/// A node's last ports, at the addresses that it gets now. The file may be a stranger's, and name any address.
+fn with_last_ports(last: Addresses, stratum: Option<SocketAddr>) -> Addresses {
+    let at = |any: SocketAddr, last: SocketAddr| SocketAddr::new(any.ip(), last.port());
     Addresses {
         listen: at(THIS_MACHINE, last.listen),
         rpc: at(THIS_MACHINE, last.rpc),

@@ -113,7 +113,7 @@ impl Links<'_> {
         let mut observer = Observer::new(&self.net.layout);
         self.net.wait(LINK_LIMIT, || {
             let status = self.net.status();
-            let mut open = status.desired.open_links();
+            let mut open = status.expected_links();
             open.retain(|link| links.contains(link));
             observer.are_connected(status.processes.nodes, &open).then_some(())
         });
@@ -124,7 +124,7 @@ impl Links<'_> {
         self.net.wait(PROXY_LIMIT, || {
             let status = self.net.status();
             let is_slow = |link: &Link| links.contains(link) && !status.desired.links[link].is_quick();
-            let mut slow = status.desired.open_links().into_iter().filter(is_slow);
+            let mut slow = status.expected_links().into_iter().filter(is_slow);
             slow.all(|link| status.proxies[&link].is_in_use()).then_some(())
         });
         self.wait_until_connected(links);

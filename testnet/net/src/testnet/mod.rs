@@ -34,7 +34,7 @@ use crate::cleanup::delete_all;
 use crate::files::holder::{Holder, StopRequest};
 use crate::files::{Error, Kind, Layout, TemporaryDir, remove_all, remove_if_there};
 use crate::network::seed::Seed;
-use crate::network::{Programs, Settings};
+use crate::network::{Addresses, Programs, Settings};
 use crate::nodes::links::TIMEOUTS;
 use crate::nodes::{Survey, client, remove_traces, require_only_ours};
 use crate::owner::{Event, Handle, Owner, Stage, Status};
@@ -60,6 +60,8 @@ pub struct Testnet {
     pub programs: Programs,
     /// As they were at the start.
     pub settings: Settings,
+    /// The nodes' addresses in the last run, unless the user has chosen others.
+    pub preferred_addresses: Vec<Option<Addresses>>,
     spacing_seconds: u32,
     seed: Option<Seed>,
     /// The speed at which the miners start, unless a saved network has another one.

@@ -139,12 +139,14 @@ impl<'a> NodeControl<'a> {
     }
 
     /// Waits until the node answers, is linked, and has its mempool. Returns its process, or `None` if somebody has
-    /// killed it in the meantime.
+    /// killed it in the meantime. Fails if it keeps failing.
     pub(super) fn wait_until_ready(&self) -> Result<Option<u32>, Error> {
         let mut wait = Wait::start();
         let is_over = || {
             let status = self.net.status();
-            (!status.desired.nodes[self.index].should_run || status.observed.is_ready(self.index)).then_some(status)
+            let is_down = !status.desired.nodes[self.index].should_run;
+            let is_failing = status.processes.failing.contains_key(&self.index);
+            (is_down || is_failing || status.observed.is_ready(self.index)).then_some(status)
         };
 
         let status = loop {
@@ -163,6 +165,7 @@ impl<'a> NodeControl<'a> {
         if !status.desired.nodes[self.index].should_run {
             return Ok(None);
         }
+        status.require_not_failing(self.index)?;
 
         let links = self.net.links();
         links.wait_until_open(&links.across(|node| node == self.index));

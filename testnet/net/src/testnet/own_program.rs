@@ -34,7 +34,7 @@ impl NodeControl<'_> {
 
         self.export_blocks(&|| net.is_stopping());
         let failure = match self.switch_program(own) {
-            // The program hangs.
+            // The program hangs, or crashes again and again.
             Err(error) if own_program && self.desired().should_run && !net.is_stopping() => {
                 self.switch_program(None)?;
                 Some(error)

@@ -90,9 +90,12 @@ impl Testnet {
         let started = self.status().desired.wanted_nodes();
         let mut wait = Wait::start();
         loop {
-            // A node that ends before it was ever ready would end again.
             let status = self.status();
-            status.require_no_failure()?;
+            started.iter().try_for_each(|node| status.require_not_failing(*node))?;
+            // Somebody has stopped a node, which then stays down.
+            if status.desired.wanted_nodes() != started {
+                status.require_no_failure()?;
+            }
 
             let ready = started.iter().filter(|node| status.observed.is_ready(**node)).count();
             if ready == started.len() {

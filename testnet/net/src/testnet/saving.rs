@@ -1,8 +1,9 @@
 //! Saves a running network, and takes it back to a saved one. Both jobs halt all nodes, work with their files, and let
-//! them start again at the same addresses. A control that comes in the meantime takes effect then.
+//! them start again at the same addresses.
 
 use std::ops::ControlFlow;
 
+use serde_json::json;
 use tally_primitives::hash::BlockHash;
 use tally_primitives::parsing::printable::one_line;
 use tally_testnet_core::topology::node_name;
@@ -13,9 +14,10 @@ use crate::network::saved::restore::{Decided, Plan, Reply, Request};
 use crate::network::saved::{self, replacement};
 use crate::network::{Conditions, Settings, rules};
 use crate::nodes::{Observer, require_only_ours};
-use crate::owner::Turn;
+use crate::owner::{Desired, Turn};
 
-/// Saves the network as [`Layout::saved`](crate::files::Layout::saved). Returns when the nodes answer again.
+/// Saves the network as [`Layout::saved`](crate::files::Layout::saved). Returns when the nodes answer again. If
+/// one does not, the error has the fact `saved`.
 pub fn save(net: &Testnet) -> Result<(), Error> {
     let _turn = take_directory(net)?;
     saved::check_saveable(&net.layout)?;
@@ -25,8 +27,11 @@ pub fn save(net: &Testnet) -> Result<(), Error> {
     let saved = saved::save(&net.layout, &net.status().conditions(), &net.layout.saved(), &|| require_running(net));
 
     require_running(net)?;
-    net.owner.change(|desired| desired.halt = None);
-    wait_for_all_nodes(net).and(saved)
+    net.owner.change(Desired::end_halt);
+    let restarted = wait_for_all_nodes(net);
+
+    saved?;
+    restarted.map_err(|error| error.with_facts(json!({ "saved": true })))
 }
 
 /// A restore that is decided: if this process is killed now, the next `up` completes it. The old nodes still run.
@@ -94,9 +99,11 @@ impl<'a> Restore<'a> {
         replaced.and(begun)?;
         let restored = decided.unlock_wallets();
 
-        wait_for_all_nodes(net)?;
+        let restarted = wait_for_all_nodes(net);
         net.relay().wait_for_neighbours();
         replacement::forget(&net.layout)?;
+
+        restarted.map_err(|error| error.after("the network is restored"))?;
         Ok(Reply::Restored(restored))
     }
 }
@@ -116,8 +123,13 @@ fn require_running(net: &Testnet) -> Result<(), Error> {
     if net.is_stopping() { Err(net.layout.not_running()) } else { Ok(()) }
 }
 
+/// After a failure it still waits for the other nodes, and then returns the first error.
 fn wait_for_all_nodes(net: &Testnet) -> Result<(), Error> {
-    (0..net.settings.nodes.into()).try_for_each(|index| NodeControl::new(net, index).wait_until_ready().map(drop))
+    let mut outcome = Ok(());
+    for index in 0..net.settings.nodes.into() {
+        outcome = outcome.and(NodeControl::new(net, index).wait_until_ready().map(drop));
+    }
+    outcome
 }
 
 fn refuse_foreign_node(net: &Testnet) -> Result<(), Error> {

@@ -30,6 +30,7 @@ use tally_process::listen::ListenAddress;
 use tally_process::shell;
 use tally_web::site::SiteUrl;
 
+use super::nodes::moved_ports;
 use super::status::Report;
 use super::{DirArgs, parse_hash_rate};
 use output::Output;
@@ -276,6 +277,9 @@ impl Run {
     fn start(&mut self, args: &UpArgs) -> Result<Receiver<Event>, Error> {
         self.net.wait_for_nodes(&self.interrupts, &mut |text| self.output.progress(text))?;
         let events = self.net.watch();
+        for note in moved_ports(&self.net.layout, &self.net.preferred_addresses) {
+            self.output.say(&note);
+        }
 
         // The room opens before the nodes agree, which may take long.
         if !args.no_web {
