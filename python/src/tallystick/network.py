@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, SupportsFloat, SupportsIndex, T
 from . import clock, command, programs
 from .amounts import AnyAmount, exactly
 from .contracts import Channel, Policy
-from .errors import Late, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, TallyWarning, WrongArgument, expect, refusal_from
+from .errors import Late, MaybeSent, NoAttribute, NodeDown, NotRunning, Refused, StartFailed, TallyError, TallyWarning, WrongArgument, expect, refusal_from
 from .http import ask
 from .interrupts import Shield
 from .lifetime import forget_outputs, started
@@ -396,11 +396,14 @@ class Network:
         """Everything that the control room shows: nodes, links, blocks, payments, wallets."""
         return self._ask("/api/state")
 
-    def _ask(self, path: str, body: object = None) -> dict[str, Any]:
+    def _ask(self, path: str, body: dict[str, object] | None = None) -> dict[str, Any]:
         room = self._room()
         try:
             status, answer = ask(room["web"], path, body, {"X-Tally-Token": room["token"]}, room.get("certificate"))
         except OSError as error:
+            may_have_arrived = not isinstance(error, ConnectionRefusedError)
+            if may_have_arrived and body and body.get("action") in ("pay", "bump"):
+                raise MaybeSent(None, "the network has not answered") from error
             raise self._not_running() from error
         if not isinstance(answer, dict):
             raise Refused(f"the control room answers with status {status}: {answer}")

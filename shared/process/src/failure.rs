@@ -21,10 +21,21 @@ pub const SYSTEM: &str = "system";
 
 static IS_JSON_WANTED: AtomicBool = AtomicBool::new(false);
 
-/// Turns the JSON line on if the command line has `--json`. It reads the words itself, because the parser may refuse them.
+/// Turns the JSON line on if the command line has `--json` or `--format json`. It reads the words itself, because the
+/// parser may refuse them.
 pub fn choose_format(arguments: &[OsString]) {
-    let mut options = arguments.iter().take_while(|word| *word != "--");
-    IS_JSON_WANTED.store(options.any(|word| word == "--json"), Ordering::Relaxed);
+    IS_JSON_WANTED.store(asks_for_json(arguments), Ordering::Relaxed);
+}
+
+fn asks_for_json(arguments: &[OsString]) -> bool {
+    let options = arguments.split(|word| word == "--").next().unwrap_or_default();
+    options.iter().any(|word| word == "--json" || word == "--format=json")
+        || options.windows(2).any(|pair| pair == ["--format", "json"])
+}
+
+/// Whether a failure prints its JSON line.
+pub fn is_json_wanted() -> bool {
+    IS_JSON_WANTED.load(Ordering::Relaxed)
 }
 
 /// Declares a program's kinds of errors, each as `Name => exit code`. The reference is generated from their comments.
@@ -92,7 +103,7 @@ impl<K: Serialize> Failure<K> {
 
     /// Prints only the JSON line, if that is wanted. Unlike other lines, it is not wrapped on a terminal.
     pub fn print_json(&self) {
-        if IS_JSON_WANTED.load(Ordering::Relaxed) {
+        if is_json_wanted() {
             let _ = io::stderr().write_all(self.json_line().as_bytes());
         }
     }
@@ -131,7 +142,19 @@ pub fn for_people(stderr: &str) -> &str {
 mod tests {
     use serde_json::json;
 
-    use super::{Failure, for_people};
+    use super::{Failure, asks_for_json, for_people};
+
+    #[test]
+    fn each_way_to_ask_for_json_counts() {
+        let asks = |line: &str| asks_for_json(&Vec::from_iter(line.split(' ').map(Into::into)));
+
+        for line in ["balance --json", "dump --format json", "dump --format=json"] {
+            assert!(asks(line), "{line}");
+        }
+        for line in ["dump --format csv", "label json", "label -- --json"] {
+            assert!(!asks(line), "{line}");
+        }
+    }
 
     #[test]
     fn quoted_text_stays_in_one_line() {

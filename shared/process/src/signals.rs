@@ -2,11 +2,15 @@
 
 use std::io;
 use std::mem::ManuallyDrop;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::runtime::Builder;
 
 use crate::system::{StopSignal, StopSignals, end_by, has_terminal};
 use crate::threads;
+
+/// Whether the program stops by itself after a signal.
+static REACTS: AtomicBool = AtomicBool::new(false);
 
 /// Calls `react` on a thread of its own, each time that the program is asked to stop. Both system and shell send a
 /// signal when a terminal closes, and only the first one counts: a second request means "stop at once".
@@ -20,15 +24,21 @@ pub fn on_stop(mut react: impl FnMut() + Send + 'static) -> io::Result<()> {
             is_asked = true;
             react();
         }
-    })
+    })?;
+
+    REACTS.store(true, Ordering::SeqCst);
+    Ok(())
 }
 
 /// For a short command: a signal ends it as it ends any other, but `last_step` runs first. A signal that the caller
 /// ignores stays ignored. The signal itself ends the process, because otherwise a shell would continue its loop.
+/// A later [`on_stop`] takes its place.
 pub fn before_ending(last_step: impl Fn() + Send + 'static) -> io::Result<()> {
     watch(StopSignals::catch_unless_ignored, move |signal| {
-        last_step();
-        end_by(signal);
+        if !REACTS.load(Ordering::SeqCst) {
+            last_step();
+            end_by(signal);
+        }
     })
 }
 

@@ -3,6 +3,8 @@
 //! same address with the same token, so a page that is still open finds it again.
 
 use std::env;
+use std::fmt::Display;
+use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -171,8 +173,11 @@ pub fn ask_with_warning(layout: &Layout, action: &Action) -> Result<Outcome, Err
         answer: Answer,
     }
 
-    let Reply { warning, answer } = Client::of(layout)?.post("/api/control", action, CONTROL_LIMIT)?;
-    Ok(Outcome { answer, warning })
+    match Client::of(layout)?.post("/api/control", action, CONTROL_LIMIT) {
+        Ok(Reply { warning, answer }) => Ok(Outcome { answer, warning }),
+        Err(Error::NoAnswer { .. }) if action.pays() => Err(Error::maybe_sent("`testnet up` has not answered")),
+        Err(error) => Err(error),
+    }
 }
 
 /// Makes that `up` go back to a saved network.
@@ -222,17 +227,27 @@ impl Client {
         let url = format!("{}{path}", self.file.web);
         let request = self.agent.post(&url).header(TOKEN_HEADER, &self.file.token);
         let request = request.config().timeout_global(Some(limit)).build();
-        let mut response = request.send_json(body).map_err(|_| self.layout.not_running())?;
+        let mut response = request.send_json(body).map_err(|error| self.explain_silence(&error))?;
+        let bytes = response.body_mut().read_to_vec().map_err(|error| self.explain_silence(&error))?;
+
         let status = response.status();
         if status.is_success() {
-            return response.body_mut().read_json().map_err(|error| unreadable(&url, &error));
+            return serde_json::from_slice(&bytes).map_err(|error| unreadable(&url, &error));
         }
-        let answer: Value = response.body_mut().read_json().map_err(|error| unreadable(&url, &error))?;
+        let answer: Value = serde_json::from_slice(&bytes).map_err(|error| unreadable(&url, &error))?;
         let text = |name: &str| answer[name].as_str().map(str::to_owned);
 
         let kind = Kind::named(answer["kind"].as_str(), answer["code"].as_i64());
         let message = text("error").unwrap_or_else(|| format!("{url} answers with {status}"));
         Err(Error::Refused(Failure::new(kind, message, text("hint")).with_facts(answer["facts"].clone())))
+    }
+
+    /// Only a refused connection proves that a request has not arrived.
+    fn explain_silence(&self, error: &ureq::Error) -> Error {
+        match error {
+            ureq::Error::Io(error) if error.kind() == ErrorKind::ConnectionRefused => self.layout.not_running(),
+            _ => Error::NoAnswer { dir: self.layout.dir().to_owned() },
+        }
     }
 }
 
@@ -268,7 +283,7 @@ fn agent(layout: &Layout, file: &ControlFile) -> ureq::Agent {
     client::agent(config, Trust { server: file.web.clone(), known: None, own, tell: |_| () }, None)
 }
 
-fn unreadable(url: &str, error: &ureq::Error) -> Error {
+fn unreadable(url: &str, error: &dyn Display) -> Error {
     Error::new(Kind::ProgramFailed, format!("cannot read the answer of {url}: {error}"))
 }
 

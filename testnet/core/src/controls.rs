@@ -201,6 +201,11 @@ pub enum Action<Who = String> {
 const NODES_NAMED: usize = 8;
 
 impl Action {
+    /// Whether a repetition would spend money again.
+    pub fn pays(&self) -> bool {
+        matches!(self, Action::Pay { .. } | Action::Bump { .. })
+    }
+
     /// The JSON of an answer, with the sentence as `text` and `text_said`.
     pub fn reply(&self, answer: &Answer) -> Value {
         let (mut reply, said) = (json!(answer), self.said(answer));

@@ -71,6 +71,9 @@ use up::UpArgs;
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments = Vec::from_iter(arguments);
     failure::choose_format(&arguments);
+    if failure::is_json_wanted() {
+        requests::report_interruption();
+    }
 
     tally_process::threads::stop_when_refused(|| match parse(arguments.clone()).and_then(run) {
         // A closed output is no error: `| head -1` has read enough.

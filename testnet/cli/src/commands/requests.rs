@@ -3,14 +3,14 @@
 //! The system accepts connections for a suspended process, and keeps their requests until it continues. A payment would
 //! then be made long after its command was interrupted. So a harmless request always goes first.
 
-use std::sync::Once;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, Once};
 use std::thread;
 use std::time::Duration;
 
 use tally_control_room::access::{self, Client};
 use tally_net::files::{Error, Layout};
 use tally_net::network::last_addresses;
+use tally_primitives::sync::lock;
 use tally_process::lines::say;
 use tally_process::{signals, threads};
 use tally_testnet_core::answer::Answer;
@@ -26,12 +26,19 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_secs(600);
 
 pub const UP_IS_SILENT: &str = "note: `testnet up` does not answer; if you pressed Ctrl-Z, type `fg` in its terminal";
 
-/// Whether a request was sent, and has no answer yet.
-static IS_PENDING: AtomicBool = AtomicBool::new(false);
+/// The request that was sent, and has no answer yet.
+static PENDING: Mutex<Option<Request>> = Mutex::new(None);
+
+#[derive(Clone, Copy, Debug)]
+enum Request {
+    Payment,
+    Other,
+}
 
 /// Sends a control, and prints its warning.
 pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
-    let outcome = send(layout, || access::ask_with_warning(layout, action))?;
+    let request = if action.pays() { Request::Payment } else { Request::Other };
+    let outcome = send_as(request, layout, || access::ask_with_warning(layout, action))?;
     if let Some(warning) = outcome.warning {
         say(&format!("warning: {warning}"));
     }
@@ -39,25 +46,24 @@ pub fn ask(layout: &Layout, action: &Action) -> Result<Answer, Error> {
 }
 
 /// Sends a request that changes something, as soon as `up` answers.
-pub fn send<T>(layout: &Layout, request: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub fn send<T>(layout: &Layout, post: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    send_as(Request::Other, layout, post)
+}
+
+fn send_as<T>(request: Request, layout: &Layout, post: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     wait_for_up(layout);
     access::of_running(layout)?;
 
     static WATCH: Once = Once::new();
-    WATCH.call_once(|| {
-        warn_on_interrupt();
-        note_later_silence(layout.clone());
-    });
+    WATCH.call_once(|| note_later_silence(layout.clone()));
+    report_interruption();
 
     let addresses = last_addresses(layout);
-    IS_PENDING.store(true, Ordering::SeqCst);
-    let answer = request();
-    IS_PENDING.store(false, Ordering::SeqCst);
-    moved_ports(layout, &addresses).iter().for_each(|note| say(note));
+    *lock(&PENDING) = Some(request);
+    let answer = post();
+    *lock(&PENDING) = None;
 
-    if matches!(answer, Err(Error::NotRunning { .. })) {
-        say("warning: the request got no answer, and may have been carried out; check before you repeat it");
-    }
+    moved_ports(layout, &addresses).iter().for_each(|note| say(note));
     answer
 }
 
@@ -83,18 +89,29 @@ fn note_later_silence(layout: Layout) {
     let _ = threads::spawn("watch-up", move || {
         loop {
             thread::sleep(PATIENCE);
-            if is_up_silent(&layout) && IS_PENDING.load(Ordering::SeqCst) {
+            if is_up_silent(&layout) && lock(&PENDING).is_some() {
                 return say(UP_IS_SILENT);
             }
         }
     });
 }
 
-/// If the system refuses this, Ctrl-C ends the command without the warning.
-fn warn_on_interrupt() {
-    let _ = signals::before_ending(|| {
-        if IS_PENDING.load(Ordering::SeqCst) {
-            say("warning: the request was sent, and may still be carried out; check before you repeat it");
-        }
-    });
+/// From now on, a signal that ends the command warns of a pending request, and prints the JSON line of the failure. If
+/// the system refuses this, the command ends without both.
+pub fn report_interruption() {
+    static WATCH: Once = Once::new();
+    WATCH.call_once(|| drop(signals::before_ending(print_interruption)));
+}
+
+fn print_interruption() {
+    let pending = *lock(&PENDING);
+    if pending.is_some() {
+        say("warning: the request was sent, and may still be carried out; check before you repeat it");
+    }
+
+    let error = match pending {
+        Some(Request::Payment) => Error::maybe_sent("a signal has ended the command"),
+        Some(Request::Other) | None => Error::Interrupted,
+    };
+    error.failure().print_json();
 }

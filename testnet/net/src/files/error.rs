@@ -31,6 +31,9 @@ pub enum Error {
     DoesNotStop { dir: PathBuf, pid: u32 },
     #[error("no network runs in {}", dir.display())]
     NotRunning { dir: PathBuf },
+    /// The request may have arrived, but its answer has not.
+    #[error("`testnet up` in {} has not answered, but may have carried out the request", dir.display())]
+    NoAnswer { dir: PathBuf },
     /// A command uses this directory only if the user names it.
     #[error("the network in {} {reason}", dir.display())]
     NotChosen { dir: PathBuf, reason: &'static str },
@@ -139,6 +142,12 @@ impl Error {
         Refusal::unfit(reason.into()).into()
     }
 
+    /// For a payment whose result nobody knows, because of this `cause`.
+    pub fn maybe_sent(cause: &str) -> Error {
+        Error::new(Kind::MaybeSent, format!("the payment may have been sent: {cause}"))
+            .with_hint("do not pay again before you have looked at the payer's `wallet history`")
+    }
+
     pub fn node_down(name: &str) -> Error {
         Refusal::about("refusal.down", name).with_hint("hint.start").with_kind(Kind::NodeUnreachable).into()
     }
@@ -213,7 +222,7 @@ impl Error {
             Error::Certificate(_) => Kind::Usage,
             Error::Node { source: ClientError::Rpc(_), .. } => Kind::NodeRefused,
             Error::Node { .. } => Kind::NodeUnreachable,
-            Error::NotRunning { .. } => Kind::NotRunning,
+            Error::NotRunning { .. } | Error::NoAnswer { .. } => Kind::NotRunning,
             Error::NotInSync { .. } => Kind::NotInSync,
             Error::MissingProgram { .. } | Error::Start { .. } | Error::NodeFailed { .. } => Kind::ProgramFailed,
             Error::Wallet { .. } => Kind::ProgramFailed,
@@ -231,6 +240,7 @@ impl Error {
             Error::NotRunning { dir } => {
                 format!("start one with `testnet up --dir {}`, or choose another --dir", shell::word(dir))
             }
+            Error::NoAnswer { .. } => "check before you repeat it".to_owned(),
             Error::NotOurs { dir, .. } => format!("choose another --dir, or empty {} yourself", dir.display()),
             Error::NotReplaced { .. } => "name another file".to_owned(),
             Error::NotSaved { .. } => "copy the file again, or save the network again with `testnet save`".to_owned(),

@@ -269,6 +269,10 @@ impl<'a> Wallet<'a> {
             return Ok(output.stdout);
         }
 
+        if output.status.code().is_none() && matches!(arguments, ["send" | "bump", ..]) {
+            return Err(Error::maybe_sent("a signal has ended the wallet"));
+        }
+
         let error = Error::said(&output.stderr, output.status.code());
         Err(match error.kind() {
             Kind::PassphraseNeeded => self.explain_passphrase(),
