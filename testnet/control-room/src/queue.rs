@@ -16,7 +16,7 @@ pub enum Priority {
     Usual,
     /// It does not wait behind the others, because it may be what they wait for.
     Urgent,
-    /// It stops all nodes, so no usual control works beside it.
+    /// It stops all nodes, so no other control works beside it.
     Exclusive,
 }
 
@@ -46,7 +46,7 @@ pub struct Queue {
 /// The right to work, until it is dropped.
 pub struct Turn {
     _admitted: OwnedSemaphorePermit,
-    _working: OwnedSemaphorePermit,
+    _working: Vec<OwnedSemaphorePermit>,
 }
 
 impl Queue {
@@ -57,10 +57,13 @@ impl Queue {
     /// Waits for a turn, in the order of the calls. `None` if the queue is full.
     pub async fn turn(&self, priority: Priority) -> Option<Turn> {
         let lane = if priority == Priority::Urgent { &self.urgent } else { &self.usual };
-        let permits = if priority == Priority::Exclusive { WORKING } else { 1 };
-
         let admitted = Arc::clone(&lane.admitted).try_acquire_owned().ok()?;
-        let working = Arc::clone(&lane.working).acquire_many_owned(permits).await.ok()?;
+
+        let working = match priority {
+            // In this order, because a usual control may be waiting for an urgent one.
+            Priority::Exclusive => vec![self.usual.occupy(WORKING).await?, self.urgent.occupy(WORKING).await?],
+            Priority::Usual | Priority::Urgent => vec![lane.occupy(1).await?],
+        };
         Some(Turn { _admitted: admitted, _working: working })
     }
 }
@@ -73,6 +76,10 @@ struct Lane {
 impl Lane {
     fn new(limit: usize) -> Lane {
         Lane { admitted: Arc::new(Semaphore::new(limit)), working: Arc::new(Semaphore::new(WORKING as usize)) }
+    }
+
+    async fn occupy(&self, permits: u32) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.working).acquire_many_owned(permits).await.ok()
     }
 }
 

@@ -3,10 +3,11 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use tally_process::files::{FileLock, remove_empty_directory};
+use tally_process::files::{FileLock, is_held, remove_empty_directory};
 use tally_process::system::{End, replace_file, resume, signal};
+use tally_process::waiting;
 
-use crate::files::holder::{Holder, StopRequest};
+use crate::files::holder::{HOLDER_FILE, Holder, StopRequest};
 use crate::files::{self, Error, FIRST_OWNERS, Layout};
 use crate::network::leftovers::{DELETING, is_leftover, is_unmistakable};
 use crate::network::people::Added;
@@ -19,6 +20,10 @@ const UP_LIMIT: Duration = Duration::from_secs(20);
 
 /// How long nodes without an `up` may take.
 const NODE_LIMIT: Duration = Duration::from_secs(10);
+
+const ATTACK_LIMIT: Duration = Duration::from_secs(2);
+
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// People whose wallets `testnet person` made. It also adds people with wallets of their own, which stay.
 pub fn added_wallets(layout: &Layout) -> Vec<String> {
@@ -115,6 +120,13 @@ pub fn clean_up_to_delete(layout: &Layout) -> Result<usize, Error> {
     Ok(ended)
 }
 
+/// Removes the files by which a killed `up` seems to run, as soon as another command has its lock.
+pub fn forget_run(layout: &Layout) -> Result<(), Error> {
+    [layout.state(), layout.control(), layout.dir().join(HOLDER_FILE)]
+        .iter()
+        .try_for_each(|path| files::remove_if_there(path))
+}
+
 fn end_run(layout: &Layout) -> Result<usize, Error> {
     let ended = end_ours(layout, NODE_LIMIT);
     end_attack(layout)?;
@@ -135,6 +147,9 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
     if let Some(attackers) = attackers_layout(layout)? {
         end_ours(&attackers, NODE_LIMIT);
         require_ended(&attackers)?;
+
+        // The attack itself ends as soon as it misses its node.
+        waiting::until(ATTACK_LIMIT, PAUSE, || (!is_held(&layout.attack_lock())).then_some(()));
         if network::refuse_strangers(&attackers).is_ok() {
             fs::remove_dir_all(attackers.dir()).map_err(Error::file("remove", attackers.dir()))?;
         }

@@ -21,6 +21,7 @@ mod rpc;
 mod save;
 mod status;
 mod token;
+mod turns;
 mod up;
 
 pub use status::describe_network;

@@ -6,6 +6,8 @@ use tally_net::network::{Addresses, Settings, last_addresses};
 use tally_process::lines::say;
 use tally_testnet_core::topology::node_name;
 
+use super::turns;
+
 const FIRST: &str = "node-1";
 
 /// All nodes of the network, running or not.
@@ -22,14 +24,18 @@ pub fn require(names: &[String], node: &str) -> Result<(), Error> {
 
 /// The named node, or else the first one that runs.
 pub fn running(layout: &Layout, named: Option<&str>) -> Result<LocalNode, Error> {
+    let found = turns::look(layout, || {
+        let testnet = testnet::find(Some(layout.dir())).ok()?;
+        match named {
+            Some(name) => testnet.node_named(name).ok(),
+            None => testnet.first_node().ok(),
+        }
+    });
+
     layout.require_running()?;
     let wanted = named.unwrap_or(FIRST);
     require(&names(layout)?, wanted)?;
 
-    let found = testnet::find(Some(layout.dir())).ok().and_then(|testnet| match named {
-        Some(name) => testnet.node_named(name).ok(),
-        None => testnet.first_node().ok(),
-    });
     let node = found.ok_or_else(|| Error::node_down(wanted))?;
     if node.name != wanted {
         say(&format!("note: {wanted} is down, so this uses {}", node.name));

@@ -11,7 +11,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
 use tally_process::lines::say;
 
-use super::CommonArgs;
+use super::{CommonArgs, turns};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -46,8 +46,7 @@ struct Introduced {
 
 pub fn add_person(args: &PersonArgs) -> Result<(), Error> {
     let layout = args.common.dir.open()?;
-    layout.require_running()?;
-    let state = State::of_running(&layout)?;
+    let state = turns::look(&layout, || layout.require_running().and_then(|()| State::of_running(&layout)))?;
     let programs = Programs::find()?;
     let known = Added::load(&layout, &args.name)?;
     let is_new = known.is_none();

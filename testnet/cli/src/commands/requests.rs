@@ -17,6 +17,7 @@ use tally_testnet_core::answer::Answer;
 use tally_testnet_core::controls::Action;
 
 use super::nodes::moved_ports;
+use super::turns;
 
 /// After this time without an answer, the user learns why nothing happens.
 const PATIENCE: Duration = Duration::from_secs(4);
@@ -67,8 +68,9 @@ fn send_as<T>(request: Request, layout: &Layout, post: impl FnOnce() -> Result<T
     answer
 }
 
-/// Returns at once if no control room runs. The next request reports that.
+/// Waits until `up` can take a request. If no control room runs, the next request reports that.
 pub fn wait_for_up(layout: &Layout) {
+    turns::wait(layout);
     if is_up_silent(layout) {
         say(UP_IS_SILENT);
         say("note: this command waits, and has sent nothing yet; Ctrl-C cancels it");

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_control_room::access;
+use tally_net::cleanup::forget_run;
 use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::saved::restore::{Reply, Request, Restored, restore_stopped, unpack};
 use tally_net::network::{self, Programs, Settings};
@@ -16,7 +17,7 @@ use tally_primitives::parsing::printable::one_line;
 use tally_process::files::FileLock;
 use tally_process::lines::say;
 
-use super::{CommonArgs, requests};
+use super::{CommonArgs, requests, turns};
 
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = "\
@@ -74,18 +75,27 @@ pub fn run(args: &RestoreArgs) -> Result<(), Error> {
     print_done(args.common.json, &report, || in_words(&report))
 }
 
-/// `None` if an `up` runs the network.
+/// Waits for an earlier save or restore. `None` if an `up` runs the network.
 pub(super) fn lock_if_stopped(layout: &Layout) -> Result<Option<FileLock>, Error> {
-    if layout.is_locked()? {
-        return access::of_running(layout).map(|_| None);
-    }
+    let try_lock = || match layout.is_locked()? {
+        true => access::of_running(layout).map(|_| None),
+        false => layout.lock(Duration::ZERO).map(Some),
+    };
+    let lock = loop {
+        turns::wait(layout);
+        match try_lock() {
+            Err(_) if turns::is_busy(layout) => {}
+            Ok(None) => return Ok(None),
+            lock => break lock?,
+        }
+    };
 
-    let lock = layout.lock(Duration::ZERO)?;
     if !our_processes(layout).is_empty() {
         return Err(Error::Orphans { dir: layout.dir().to_owned() });
     }
     require_ended(layout)?;
-    Ok(Some(lock))
+    forget_run(layout)?;
+    Ok(lock)
 }
 
 /// Returns the people if they may be deleted. Scripts are not asked.

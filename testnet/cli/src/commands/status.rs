@@ -25,10 +25,13 @@ use tally_rpc::node_file::NodeFile;
 use tally_testnet_core::state::{Agreement, NetworkState, Sentence};
 
 use super::control::ATTACK_WAITS;
-use super::{CommonArgs, nodes, requests};
+use super::{CommonArgs, nodes, requests, turns};
 
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
+    if turns::is_busy(&layout) {
+        say("note: a save or a restore is under way; it stops the nodes, and starts them again by itself");
+    }
     let report = Report::of_running(&layout)?;
 
     let is_up = layout.is_locked()?;

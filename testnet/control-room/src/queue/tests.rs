@@ -36,4 +36,5 @@ fn an_exclusive_control_works_alone() {
     let turn = exclusive.now_or_never().unwrap();
     assert!(turn.is_some());
     assert!(queue.turn(Priority::Usual).now_or_never().is_none());
+    assert!(queue.turn(Priority::Urgent).now_or_never().is_none());
 }

@@ -254,6 +254,9 @@ pub struct State {
     /// The nodes that fail again and again, each with its last reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failing: BTreeMap<usize, String>,
+    /// Whether a save or a restore is under way, which stops all nodes and starts them again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_busy: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

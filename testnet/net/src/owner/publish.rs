@@ -107,6 +107,7 @@ impl Owner {
             mining: self.mining(),
             own_programs: self.desired.nodes.iter().enumerate().filter_map(own_program).collect(),
             failing: (0..self.nodes.len()).filter_map(|node| Some((node, self.why_failing(node)?))).collect(),
+            is_busy: self.turns.get(self.layout.dir()).is_some_and(|jobs| !jobs.is_empty()),
         }
     }
 
