@@ -2,7 +2,7 @@
 //! `up`, and prints its answer.
 
 use clap::{Args as ClapArgs, value_parser};
-use serde_json::json;
+use serde_json::{Value, json};
 use tally_net::files::{Error, Kind, Layout};
 use tally_net::network::{NodeState, Programs, State, Wallet, people};
 use tally_net::terminal::{self, print_done};
@@ -165,7 +165,8 @@ fn mine_blocks(layout: &Layout, node: &str, blocks: u32, common: &CommonArgs) ->
     let mut left = blocks;
     loop {
         let action = Action::Mine { node: node.to_owned(), blocks: Some(left).filter(|left| *left > 1) };
-        let mut answer = requests::ask(layout, &action)?;
+        let mut answer =
+            requests::ask(layout, &action).map_err(|error| add_progress(error, node, blocks - left, blocks))?;
         let mined =
             if let Answer::Mined { blocks: mined, .. } = &mut answer { std::mem::replace(mined, blocks) } else { 1 };
         left = left.saturating_sub(mined.max(1));
@@ -183,6 +184,19 @@ fn mine_blocks(layout: &Layout, node: &str, blocks: u32, common: &CommonArgs) ->
         reply["refused"] = json!(state.refused());
         return print_done(common.json, &reply, || describe_refusals(node, blocks, &state));
     }
+}
+
+/// Says how many of the `wanted` blocks were mined before an error: by `earlier` requests, and by the one that failed.
+fn add_progress(error: Error, node: &str, earlier: u32, wanted: u32) -> Error {
+    let mined = u64::from(earlier) + error.failure().facts.get("blocks").and_then(Value::as_u64).unwrap_or(0);
+    if mined == 0 {
+        return error;
+    }
+
+    let is_answer_lost = matches!(error.kind(), Kind::NodeUnreachable | Kind::NotRunning);
+    let at_least = if is_answer_lost { "at least " } else { "" };
+    let done = format!("{node} has mined {at_least}{mined} of {}", counted(wanted as usize, "block"));
+    error.after(&done).with_facts(json!({ "blocks": mined }))
 }
 
 fn describe_refusals(miner: &str, blocks: u32, state: &NetworkState) -> String {

@@ -59,6 +59,8 @@ struct Miner<'a> {
     net: &'a Testnet,
     node: usize,
     client: Client,
+    /// The blocks that it has confirmed so far.
+    mined: Vec<BlockHash>,
 }
 
 impl MiningJob {
@@ -84,17 +86,29 @@ impl MiningJob {
     ///
     /// The last run returns when the nodes that it can reach have the last block. It does not wait across slow links,
     /// or longer than a second without progress.
+    ///
+    /// If it fails after it has mined, the error's fact `blocks` says how many.
     pub fn run(&mut self, net: &Testnet, most: u32) -> Result<Outcome, Error> {
+        let client = NodeControl::new(net, self.node).client()?;
+        let mut miner = Miner { net, node: self.node, client, mined: Vec::new() };
+
+        self.run_with(&mut miner, most).map_err(|error| match miner.mined.len() {
+            0 => error,
+            blocks => error.with_facts(json!({ "blocks": blocks })),
+        })
+    }
+
+    fn run_with(&mut self, miner: &mut Miner<'_>, most: u32) -> Result<Outcome, Error> {
+        let net = miner.net;
         let name = node_name(self.node);
-        let miner = Miner { net, node: self.node, client: NodeControl::new(net, self.node).client()? };
 
         let mined = miner.mine_after_tie(self.blocks_left.min(most), &mut self.neighbours);
         net.owner.call(|owner| owner.write_settings())?;
+        mined.map_err(|error| Error::node(&name, error))?;
 
-        let hashes = mined.map_err(|error| Error::node(&name, error))?;
-        let hash = *hashes.last().ok_or_else(|| Refusal::plain("refusal.no-block"))?;
+        let hash = *miner.mined.last().ok_or_else(|| Refusal::plain("refusal.no-block"))?;
         let header = miner.client.header(&hash).map_err(|error| Error::node(&name, error))?;
-        let blocks = u32::try_from(hashes.len()).unwrap_or(u32::MAX);
+        let blocks = u32::try_from(miner.mined.len()).unwrap_or(u32::MAX);
         self.blocks_left = self.blocks_left.saturating_sub(blocks);
 
         let mut warning = None;
@@ -114,39 +128,39 @@ impl MiningJob {
 impl Miner<'_> {
     /// The first block decides a tie, and the payments of the other branch return to the mempools. On a seeded network
     /// the second block waits for them. Otherwise chance would decide which block has them.
-    fn mine_after_tie(&self, blocks: u32, neighbours: &mut Neighbours) -> Result<Vec<BlockHash>, ClientError> {
+    fn mine_after_tie(&mut self, blocks: u32, neighbours: &mut Neighbours) -> Result<(), ClientError> {
         if self.net.seed.is_none() || !neighbours.is_tied || blocks <= 1 {
             return self.mine_in_batches(blocks);
         }
 
-        let mut hashes = self.mine_in_batches(1)?;
+        self.mine_in_batches(1)?;
         neighbours.wait_for_own_node(self.net);
-        hashes.extend(self.mine_in_batches(blocks - 1)?);
-        Ok(hashes)
+        self.mine_in_batches(blocks - 1)
     }
 
-    fn mine_in_batches(&self, blocks: u32) -> Result<Vec<BlockHash>, ClientError> {
+    fn mine_in_batches(&mut self, blocks: u32) -> Result<(), ClientError> {
         let largest_batch = (MAX_BATCH_SECONDS / self.net.spacing_seconds.max(1)).clamp(1, MAX_BATCH_BLOCKS);
         let started = Instant::now();
-        let mut hashes = Vec::new();
         let mut blocks_left = blocks;
         let mut batch = 1;
 
-        while blocks_left > 0 && !self.net.is_stopping() && (hashes.is_empty() || started.elapsed() < MANY_BLOCKS_LIMIT)
+        while blocks_left > 0
+            && !self.net.is_stopping()
+            && (self.mined.is_empty() || started.elapsed() < MANY_BLOCKS_LIMIT)
         {
             let batch_started = Instant::now();
             let count = batch.min(blocks_left);
-            hashes.extend(self.mine_with_right_clock(count)?);
+            self.mine_with_right_clock(count)?;
             blocks_left -= count;
 
             batch =
                 if batch_started.elapsed() < QUICK_BATCH { largest_batch.min(batch * 4) } else { batch.div_ceil(2) };
         }
-        Ok(hashes)
+        Ok(())
     }
 
     /// If the machine's clock was put back, the network's date first moves on to that of its newest block.
-    fn mine_with_right_clock(&self, blocks: u32) -> Result<Vec<BlockHash>, ClientError> {
+    fn mine_with_right_clock(&mut self, blocks: u32) -> Result<(), ClientError> {
         match self.mine_batch(blocks) {
             Err(ClientError::Rpc(error)) if is_chain_ahead(&error) => {
                 let tip = self.client.header(&self.client.best_block_hash()?)?;
@@ -160,7 +174,7 @@ impl Miner<'_> {
 
     /// Before each block the node's date moves on by the spacing: blocks that come faster than the rules expect would
     /// raise the difficulty. The other nodes get the last date at once.
-    fn mine_batch(&self, blocks: u32) -> Result<Vec<BlockHash>, ClientError> {
+    fn mine_batch(&mut self, blocks: u32) -> Result<(), ClientError> {
         let spacing = self.net.spacing_seconds;
         let last_date = self.advance_date(blocks.saturating_mul(spacing));
         if last_date > MAX_CLOCK_AHEAD_SECONDS {
@@ -174,12 +188,14 @@ impl Miner<'_> {
             calls.push(("generatetoaddress", vec![json!(1), json!(self.net.settings.miner), json!(u64::MAX)]));
         }
 
-        let mut hashes = Vec::new();
+        // The node goes on with its batch after an error.
+        let mut outcome = Ok(());
         for result in self.client.call_batch(MINE_LIMIT, calls)? {
             // The answers about the date are numbers.
-            hashes.extend(serde_json::from_value::<Vec<BlockHash>>(result?).unwrap_or_default());
+            let hashes = result.map(|answer| serde_json::from_value::<Vec<BlockHash>>(answer).unwrap_or_default());
+            outcome = outcome.and(hashes.map(|hashes| self.mined.extend(hashes)));
         }
-        Ok(hashes)
+        Ok(outcome?)
     }
 
     fn advance_date(&self, seconds: u32) -> u32 {
