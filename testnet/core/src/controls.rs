@@ -39,7 +39,6 @@ pub enum Action<Who = String> {
         blocks: Option<u32>,
     },
     /// Pays from a wallet.
-    #[serde(alias = "pay_with_fee")]
     Pay {
         from: Who,
         /// The owner of a wallet, or an address.

@@ -24,7 +24,7 @@ pub struct DownArgs {
     #[command(flatten)]
     pub dir: DirArgs,
     /// Also delete the chain, the wallets and all other files that `up` made; asks first on a terminal
-    #[arg(long, visible_alias = "reset")]
+    #[arg(long)]
     pub delete: bool,
     /// With --delete: do not ask, and also delete the wallets of added people
     #[arg(long, requires = "delete")]

@@ -44,12 +44,6 @@ fn a_port_alone_is_an_address() {
 }
 
 #[test]
-fn down_reset_means_down_delete() {
-    let args = isolated::parse::<Args>(["testnet", "down", "--reset"]).expect("good arguments");
-    assert!(matches!(args.command, Command::Down(down) if down.delete));
-}
-
-#[test]
 fn an_empty_kind_of_router_is_named() {
     const KINDS: &str = "none, cone, address, port, symmetric, masquerade";
     let up = |routers: &str| isolated::parse::<Args>(["testnet", "up", "--routers", routers]);

@@ -45,15 +45,6 @@ fn every_form_of_an_amount_has_one_unit() {
 }
 
 #[test]
-fn pay_with_fee_is_another_name_of_pay() {
-    let read = |name| {
-        let control = json!({ "action": name, "from": "alice", "to": "bob", "amount": "1", "fee_rate": "2.5" });
-        serde_json::from_value::<Action>(control).expect("a control")
-    };
-    assert_eq!(read("pay_with_fee"), read("pay"));
-}
-
-#[test]
 fn a_german_sentence_has_a_decimal_comma() {
     assert_eq!(paid("1.125", "de"), "alice hat 1,125 TALLY an bob gezahlt");
     assert_eq!(paid("0.00000001", "de"), "alice hat 0,00000001 TALLY an bob gezahlt");
