@@ -344,7 +344,9 @@ impl Attacker {
         fs::copy(net.network_file(), layout.network_file()).map_err(Error::file("copy", net.network_file()))?;
         let settings = Settings::of_existing(net)?;
         let plan = Plan::new(name, &programs.node, settings.alice);
-        let plan = Plan { index_engine: settings.index_engine, miner_name: MINER_NAME.to_owned(), ..plan };
+        // No page links to its explorer, which would show the chain of a closed network to everybody.
+        let plan =
+            Plan { index_engine: settings.index_engine, miner_name: MINER_NAME.to_owned(), closed: true, ..plan };
         let mut process = Node::new(layout, plan);
 
         // Blocks on demand may be dated ahead of the machine's clock. Without the same date the node would refuse them.
