@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io;
 
 use crate::lines::say;
-use crate::system::{close_public_file, empty_file_behind};
+use crate::system::{close_public_file, file_behind, is_public_log};
 
 /// An output that may get a secret. Make it before the program prints anything: with `2>&1`, a warning lands in the same
 /// file, which is then no longer empty.
@@ -21,12 +21,20 @@ pub struct SecretOutput {
 impl SecretOutput {
     /// Standard output.
     pub fn stdout() -> SecretOutput {
-        SecretOutput { file: empty_file_behind(&io::stdout()) }
+        SecretOutput { file: file_behind(&io::stdout()).filter(is_empty) }
     }
 
     /// Standard error.
     pub fn stderr() -> SecretOutput {
-        SecretOutput { file: empty_file_behind(&io::stderr()) }
+        SecretOutput { file: file_behind(&io::stderr()).filter(is_empty) }
+    }
+
+    /// Standard output of a program that a script starts after it has printed there itself, as in `script > log`. That
+    /// file is closed although it has content. `None` for a shared log (`>> log`), which must not get the secret.
+    pub fn stdout_after_script() -> Option<SecretOutput> {
+        let file = file_behind(&io::stdout());
+        let is_shared = file.as_ref().is_some_and(|file| !is_empty(file) && is_public_log(file));
+        (!is_shared).then_some(SecretOutput { file })
     }
 
     /// Call this before printing the secret. A failure is only a warning, because the secret may not be shown again.
@@ -41,4 +49,8 @@ impl SecretOutput {
             )),
         }
     }
+}
+
+fn is_empty(file: &File) -> bool {
+    file.metadata().is_ok_and(|found| found.len() == 0)
 }

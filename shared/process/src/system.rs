@@ -20,15 +20,15 @@ pub(crate) use this::keyboard;
 pub use this::{
     CommandExt, DirBuilderExt, FAULTS_OF_DATA, Family, FileExt, NEEDS_REUSE_ADDRESS, OPENER, OpenOptionsExt, OtherUser,
     UNREADABLE, be_less_urgent, bytes_on_disk, can_sync_directory, can_write, close_new_files, close_to_others,
-    close_tree_to_others, command_to_close, detach, ending_signal, enter_network, forbid_core_dumps,
-    free_bytes, has_terminal, is_background_job, is_input_waiting, is_locked, is_own, is_regular_file, kill_self,
-    leave_terminal, limit_unsent, link_file, may_be_running, mount_point, open_output, path_for_others,
-    process_cpu_seconds, processor_seconds, raise_open_files, replace_file, resume, rights_of_others, signal,
-    start_time, steady_clock, sync_directory,
+    close_tree_to_others, command_to_close, detach, ending_signal, enter_network, forbid_core_dumps, free_bytes,
+    has_terminal, is_background_job, is_input_waiting, is_locked, is_own, is_regular_file, kill_self, leave_terminal,
+    limit_unsent, link_file, may_be_running, mount_point, open_output, path_for_others, process_cpu_seconds,
+    processor_seconds, raise_open_files, replace_file, resume, rights_of_others, signal, start_time, steady_clock,
+    sync_directory,
 };
 pub(crate) use this::{
-    FileId, as_owner_of_home, close_public_file, empty_file_behind, enable_escapes, file_id, has_utf8, inherit_owner,
-    main_stack_bytes, when_free,
+    FileId, as_owner_of_home, close_public_file, enable_escapes, file_behind, file_id, has_utf8, inherit_owner,
+    is_public_log, main_stack_bytes, when_free,
 };
 #[cfg(feature = "signals")]
 pub use this::{StopSignals, survive_file_limit};

@@ -10,7 +10,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::fs::{Access, Mode, access};
+use rustix::fs::{Access, Mode, OFlags, access};
 use rustix::io::Errno;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
@@ -87,11 +87,16 @@ pub fn close_to_others(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(found.mode() & 0o7777 & !OTHERS))
 }
 
-/// The file that an output leads to, if that is an empty regular file.
-pub(crate) fn empty_file_behind(output: &impl AsFd) -> Option<File> {
+/// The file that an output leads to, if that is a regular file.
+pub(crate) fn file_behind(output: &impl AsFd) -> Option<File> {
     let file = File::from(output.as_fd().try_clone_to_owned().ok()?);
-    let found = file.metadata().ok()?;
-    (found.is_file() && found.len() == 0).then_some(file)
+    file.metadata().ok()?.is_file().then_some(file)
+}
+
+/// Whether everybody can read a file, and it was opened to append, as by `>>` in a shell.
+pub(crate) fn is_public_log(file: &File) -> bool {
+    let appends = rustix::fs::fcntl_getfl(file).is_ok_and(|flags| flags.contains(OFlags::APPEND));
+    appends && file.metadata().is_ok_and(|found| found.mode() & EVERYBODY_READS != 0)
 }
 
 /// Removes the rights of all other users on a file that everybody can read. Returns false for any other file.

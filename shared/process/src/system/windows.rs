@@ -182,8 +182,13 @@ pub fn close_to_others(path: &Path) -> io::Result<()> {
 }
 
 /// `None`: changing a file's rights needs its path, and the standard library cannot find that of an output.
-pub(crate) fn empty_file_behind<O>(_: &O) -> Option<File> {
+pub(crate) fn file_behind<O>(_: &O) -> Option<File> {
     None
+}
+
+/// False: the rights of an open file are not known.
+pub(crate) fn is_public_log(_: &File) -> bool {
+    false
 }
 
 /// Changes nothing: the rights of an open file are not known.

@@ -1,20 +1,16 @@
 use std::fs::{File, Permissions};
-use std::io::{self, Write};
+use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
-use super::{Errno, close_public_file, closing_command, empty_file_behind, is_unsupported};
+use super::{Errno, close_public_file, closing_command, file_behind, is_unsupported};
 
 #[test]
-fn only_an_empty_regular_file_counts_as_empty() {
-    let mut file = tempfile::tempfile().unwrap();
-    assert!(empty_file_behind(&file).is_some());
-
-    file.write_all(b"a log\n").unwrap();
-    assert!(empty_file_behind(&file).is_none());
+fn only_a_regular_file_is_behind_an_output() {
+    assert!(file_behind(&tempfile::tempfile().unwrap()).is_some());
 
     let (_reader, writer) = io::pipe().unwrap();
-    assert!(empty_file_behind(&writer).is_none());
-    assert!(empty_file_behind(&File::open("/dev/null").unwrap()).is_none());
+    assert!(file_behind(&writer).is_none());
+    assert!(file_behind(&File::open("/dev/null").unwrap()).is_none());
 }
 
 #[test]

@@ -11,12 +11,14 @@ use tally_process::lines::say;
 use tally_process::system::{detach, leave_terminal};
 
 use super::UpArgs;
+use super::token_guard::TokenGuard;
 
 /// The start of a line that belongs on standard error.
 const NOTE: &str = "note: ";
 
 /// The first process: repeats what the second one prints, up to the empty line that means "ready".
 pub(super) fn start(args: &UpArgs) -> Result<(), Error> {
+    let mut token_guard = TokenGuard::for_stdout();
     let program = programs::this()?;
     let options = env::args_os().skip(1).skip_while(|word| !word.as_encoded_bytes().starts_with(b"-"));
     let mut command = program.command_with_settings();
@@ -33,7 +35,7 @@ pub(super) fn start(args: &UpArgs) -> Result<(), Error> {
         match line.as_str() {
             "" => return Ok(()),
             note if note.starts_with(NOTE) => say(note),
-            line => print_line(line)?,
+            line => print_line(&token_guard.check(line))?,
         }
     }
 

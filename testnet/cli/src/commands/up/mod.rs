@@ -3,6 +3,7 @@
 mod again;
 mod detach;
 mod output;
+mod token_guard;
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -32,6 +32,7 @@ use tally_process::wrap;
 use tally_testnet_core::state::{Agreement, Mining, NetworkState, Sentence};
 
 use super::detach;
+use super::token_guard::TokenGuard;
 use crate::commands::status::{self, Report, common_tip};
 
 /// Lines of notices that stay on the screen: the latest ones.
@@ -56,6 +57,7 @@ pub(super) struct Output {
     mode: Mode,
     /// Standard output, or standard error if the other is for JSON. The page needs this thread, so it waits for no reader.
     log: Log,
+    token_guard: TokenGuard,
     /// The nodes' warnings that were shown and still hold.
     warnings: BTreeSet<String>,
     colours: Colours,
@@ -83,6 +85,7 @@ impl Output {
         Output {
             mode,
             log,
+            token_guard: TokenGuard::for_stdout(),
             warnings: BTreeSet::new(),
             colours: Colours::of_stdout(),
             started: Instant::now(),
@@ -143,7 +146,7 @@ impl Output {
             }
             Mode::Plain => {
                 let lines = [status::table(report, self.colours), report.state_lines(), first_words(net, report, room)];
-                lines.iter().flatten().for_each(|line| self.log.line(line));
+                lines.iter().flatten().for_each(|line| self.log.line(&self.token_guard.check(line)));
             }
             Mode::Json => drop(print_line(&to_json(report)?)),
             Mode::Detaching { json: true, summary } => *summary = vec![to_json(report)?],
