@@ -1,6 +1,9 @@
 //! `testnet reset` starts a new chain for the same people, with the same addresses and settings. A seeded network
 //! starts again as its seed gives it.
 
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+
 use clap::Args as ClapArgs;
 use serde::Serialize;
 use tally_class::bridge;
@@ -8,8 +11,8 @@ use tally_net::cleanup::{added_wallets, clean_up, delete_added, delete_nodes, ta
 use tally_net::files::holder::{Holder, StopRequest};
 use tally_net::files::{self, Error, FIRST_OWNERS, Kind, Layout};
 use tally_net::network::seed::Seed;
-use tally_net::network::{self, Program, Programs, Settings, Wallet, people, rules};
-use tally_net::terminal::{print_json, print_line};
+use tally_net::network::{self, Program, Programs, Settings, Wallet, people, rules, wallets};
+use tally_net::terminal::{confirm, print_json, print_line};
 use tally_process::lines::say;
 use tally_process::shell;
 use tally_process::tally::typed;
@@ -24,7 +27,8 @@ Examples:
 
 Wallets, addresses and settings stay. Everybody gets the money that they had at first. The seats of a class become free.
 
-A network of `up --seed` is made again from its seed instead, with new wallets and without added people.")]
+A network of `up --seed` is made again from its seed instead, with new wallets and without added people. \
+On a terminal it asks before it deletes their wallets. Otherwise it keeps copies beside the network's directory.")]
 pub struct ResetArgs {
     /// Seconds between blocks of the new chain [default: as before]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=3600))]
@@ -37,6 +41,9 @@ pub struct ResetArgs {
 struct Reset {
     people: Vec<String>,
     spacing_seconds: u32,
+    /// The directory with copies of the deleted wallets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    copies: Option<PathBuf>,
 }
 
 pub fn run(args: &ResetArgs) -> Result<(), Error> {
@@ -50,16 +57,22 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
     let programs = Programs::find()?;
     refuse_temporary(&layout)?;
     let seed = Seed::of(&old);
+    let mut may_delete = Vec::new();
     if let Some(seed) = seed {
         require_keys_of(seed, &layout, &programs.wallet)?;
+        may_delete = ask_consent(args, added_wallets(&layout))?;
     }
 
     let lock = take_over(&layout, StopRequest::DeleteChain)?;
     clean_up(&layout)?;
     let params = rules::again(old, settings.made_for_hashrate, args.spacing)?;
     let spacing_seconds = params.spacing_seconds;
+    let mut copies = None;
     match seed {
-        Some(seed) => renew_seeded_wallets(seed, &layout, &programs.wallet)?,
+        Some(seed) => {
+            copies = copy_added_wallets(&layout, &may_delete)?;
+            renew_seeded_wallets(seed, &layout, &programs.wallet)?;
+        }
         None => FIRST_OWNERS.iter().try_for_each(|name| Wallet::of(&programs.wallet, &layout, name).renew())?,
     }
     let params = network::with_money(params, &layout, &programs.wallet, [&settings.alice, &settings.bob])?;
@@ -73,7 +86,7 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
     drop(lock);
     let people: Vec<String> = people::all(&layout, &settings)?.into_iter().map(|person| person.name).collect();
     if args.common.json {
-        return print_json(&Reset { people, spacing_seconds });
+        return print_json(&Reset { people, spacing_seconds, copies });
     }
     let dir = shell::word(layout.dir());
     let next = match seed {
@@ -81,6 +94,36 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
         None => format!("a new one for {}", people.join(", ")),
     };
     print_line(&format!("the chain in {dir} is deleted; the next `{} up` starts {next}", typed("testnet")))
+}
+
+/// Returns the people whose wallets the user gives up. Scripts are not asked, and give up none.
+fn ask_consent(args: &ResetArgs, added: Vec<String>) -> Result<Vec<String>, Error> {
+    if added.is_empty() || args.common.json || !io::stdin().is_terminal() {
+        return Ok(Vec::new());
+    }
+
+    let names = added.join(", ");
+    if confirm(&format!("The seed does not bring back {names}. Delete these wallets for good?"))? {
+        return Ok(added);
+    }
+    let error =
+        Error::new(Kind::Conflict, format!("nothing was reset, because that would delete the wallets of {names}"));
+    Err(error.with_hint("`testnet save FILE` keeps the network as it is now"))
+}
+
+/// Copies the wallets of added people, except those that the user gives up. Returns the directory with the copies.
+fn copy_added_wallets(layout: &Layout, may_delete: &[String]) -> Result<Option<PathBuf>, Error> {
+    let mut owners = added_wallets(layout);
+    owners.retain(|name| !may_delete.contains(name) && layout.wallet(name).exists());
+    if owners.is_empty() {
+        return Ok(None);
+    }
+
+    let dir = wallets::copy_out(layout, &owners).map_err(|error| {
+        error.with_hint("nothing was deleted; on a terminal, `testnet reset` asks and needs no copies")
+    })?;
+    say(&format!("note: {} has copies of the wallets of {}", dir.display(), owners.join(", ")));
+    Ok(Some(dir))
 }
 
 /// The people of the network whose wallets exist.

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tally_local::testnet::address_list;
 use tally_primitives::address::Address;
 use tally_primitives::units::Amount;
-use tally_process::files::{beside, sync_name};
+use tally_process::files::{Readers, beside, replace, sync_name};
 use tally_process::system::replace_file;
 use tally_process::{shell, threads};
 use tally_testnet_core::answer::Payment;
@@ -393,6 +393,29 @@ pub(super) const CACHES: [&str; 3] = [".cache", ".headers", ".light"];
 
 /// What a saved network keeps beside each wallet file.
 pub(crate) const SAVED: [&str; 2] = [RECEIPTS, NAMES];
+
+/// Copies what cannot be found again of these people's wallets into a new directory, and returns that. It is beside the
+/// network's, which `down --delete` must be able to remove.
+pub fn copy_out(layout: &Layout, owners: &[String]) -> Result<PathBuf, Error> {
+    let parent = beside(layout.dir(), "-deleted-wallets");
+    let mut numbered = (1_u64..).map(|number| parent.join(number.to_string()));
+    let dir = numbered.find(|dir| !dir.exists()).expect("no directory has that many entries");
+    files::make_private_directory(&dir)?;
+
+    for owner in owners {
+        for ending in [""].into_iter().chain(SAVED) {
+            let name = format!("{owner}.wallet{ending}");
+            let original = layout.dir().join(&name);
+            let copy = dir.join(&name);
+
+            if original.exists() {
+                let content = files::read(&original).map_err(Error::file("read", &original))?;
+                replace(&copy, &content, Readers::Owner).map_err(Error::file("write", &copy))?;
+            }
+        }
+    }
+    Ok(dir)
+}
 
 /// The owner of a wallet's file, by its name: `carol` for `carol.wallet` and for `carol.wallet.cache`.
 pub fn owner_of(file: &str) -> Option<&str> {

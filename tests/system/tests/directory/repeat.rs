@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -128,6 +129,38 @@ fn a_network_keeps_its_seed() {
     let refused = shell.run("testnet up --seed 2").expect(2, "has the seed 1");
     shell.must(refused.advice());
     shell.run("testnet up --seed 2 --nodes 1 --for 0").expect(0, "seed 2");
+}
+
+#[test]
+fn reset_asks_for_added_wallets_or_copies_them() {
+    let shell = Shell::new();
+    let carol = shell.data().join("carol.wallet");
+    let copies = shell.project.join("testnet-data-deleted-wallets");
+    let add_carol = || {
+        shell.must("testnet up -d --seed 3 --nodes 1");
+        shell.must("testnet person carol --with 0");
+    };
+    // `script` gives the command a terminal.
+    let reset_and_answer = |answer: &str| {
+        let line = format!("echo {answer} | script --quiet --return --command \"'$0' testnet reset\" /dev/null");
+        let mut command = shell.command(Path::new("sh"), &shell.project);
+        Job::start(command.args(["-c", &line]).arg(&shell.program)).finish()
+    };
+
+    add_carol();
+    reset_and_answer("n").expect(1, "nothing was reset");
+    shell.must("testnet pay 1 --to carol");
+    reset_and_answer("y").expect(0, "Delete these wallets");
+    assert!(!carol.exists() && !copies.exists());
+
+    for number in ["1", "2"] {
+        add_carol();
+        shell.must("testnet down");
+        let original = fs::read(&carol).unwrap();
+
+        shell.run("testnet reset").expect(0, &format!("testnet-data-deleted-wallets/{number} has copies"));
+        assert_eq!(fs::read(copies.join(number).join("carol.wallet")).unwrap(), original);
+    }
 }
 
 #[test]
