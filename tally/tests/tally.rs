@@ -71,6 +71,16 @@ fn the_four_uses_work_with_real_processes() {
     assert!(bench["hashes"].as_u64() > Some(0) && bench["mhs"].as_f64() > Some(0.0), "{bench}");
 }
 
+/// Microsoft's linker gives the first thread no more.
+#[test]
+fn it_starts_with_a_stack_of_one_mebibyte() {
+    let directory = directory_below_no_testnet();
+    let script = ["-c", "ulimit -s 1024 && exec \"$0\" testnet up --help", env!("CARGO_BIN_EXE_tally")];
+
+    let (is_done, _, stderr) = run(Path::new("/bin/sh"), directory.path(), &script);
+    assert!(is_done, "{stderr}");
+}
+
 #[test]
 fn one_program_runs_a_whole_network() {
     let directory = directory_below_no_testnet();

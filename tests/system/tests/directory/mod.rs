@@ -16,4 +16,5 @@ mod sequences;
 mod shell;
 mod split_wallets;
 mod stories;
+mod supervision;
 mod trust;

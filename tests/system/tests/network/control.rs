@@ -9,6 +9,7 @@ use tally_net::files::Layout;
 use tally_net::nodes::our_processes;
 use tally_primitives::hash::BlockHash;
 use tally_process::system::{End, signal};
+use tally_rpc::node_file::NodeFile;
 use tally_system::network::{Net, nodes, outcome, programs, testnet, until};
 use tally_testing::isolated;
 
@@ -331,6 +332,11 @@ fn the_room_clears_away_a_killed_attack() {
     });
     let attackers = Layout::open(Some(&net.layout.attackers_dir())).expect("it is there");
     assert_eq!(our_processes(&attackers).len(), 1);
+
+    let explorer = NodeFile::read(&attackers.node_dir("node-1")).and_then(|file| file.web).expect("it has one");
+    let answer = ureq::get(format!("http://{explorer}/block/0")).call();
+    assert!(matches!(answer, Err(ureq::Error::StatusCode(401))), "a closed network must stay closed: {answer:?}");
+
     signal(attack.id(), End::Kill);
     attack.wait().expect("it ends");
     until("the record is gone", || (!net.layout.attack().exists()).then_some(()));

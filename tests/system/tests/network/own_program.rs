@@ -104,7 +104,8 @@ fn the_usual_program_replaces_a_broken_one() {
     lesson.write_script("broken", "echo not today >&2; exit 7");
     lesson.write_script("forking", &format!("'{}' \"$@\"\nexit 8", programs().join("node").display()));
 
-    let cases = [("broken", 1, "not today"), ("forking", 1, "exit code 8"), ("absent", 2, "cannot find the program")];
+    let cases =
+        [("broken", 1, "not today"), ("forking", 1, "without `exec`"), ("absent", 2, "cannot find the program")];
     for (name, expected, cause) in cases {
         let (code, _, stderr) = lesson.attempt(&format!("restart 1 --program {name}"));
         assert!(code == expected && stderr.contains(cause), "{stderr}");
