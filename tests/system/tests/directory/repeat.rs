@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::shell::{Shell, UP, eventually};
+use super::shell::{Job, Shell, UP, eventually};
 
 /// Handouts quote such values. If they must change, say so in the changelog.
 const STORY: [&str; 12] = [
