@@ -23,7 +23,7 @@ fn words_find_change_of_cancelled_payments() {
     }
     world.mine(1);
     let held = confirmed(&mut world, alice);
-    assert!(held > 199 * TALLY, "{held}");
+    assert!(held > 19_999 * TALLY / 100, "{held}");
     let restored = world.restore(Owner::Alice, "again");
     assert_eq!(confirmed(&mut world, restored), held);
     let xpub = world.ok(alice, &["xpub"])["xpub"].as_str().unwrap().to_owned();

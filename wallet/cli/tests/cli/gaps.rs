@@ -88,29 +88,6 @@ fn the_first_search_waits_for_a_node_and_ends() {
 
 #[test]
 #[ignore = "long"]
-fn restore_finds_change_of_cancelled_payments() {
-    let (home, node, alice, bob) = two_wallets("cancelled");
-    for _ in 0..20 {
-        node.pay(&alice, 10 * TALLY, Some(40), false);
-    }
-    let pay = |_| run(&home, "alice", &["send", &bob, "6", "--yes"]).json()["txid"].as_str().unwrap().to_owned();
-    let payments: Vec<String> = (0..20).map(pay).collect();
-    for txid in payments {
-        run(&home, "alice", &["cancel", &txid, "--yes"]).json();
-    }
-    node.mine();
-    let held = confirmed(&home, "alice");
-    assert!(held > 19_999 * TALLY / 100, "{held}");
-    assert_eq!(restore(&home, &node, "again", &[]).code, 0);
-    assert_eq!(confirmed(&home, "again"), held);
-    let xpub = run(&home, "alice", &["xpub"]).json()["xpub"].as_str().unwrap().to_owned();
-    let create = ["create", "--watch", &xpub, "--no-passphrase", "--network", "network.toml", "--rpc", &node.url()];
-    run(&home, "watch", &[&create[..], &["--cookie", "cookie"]].concat()).json();
-    assert_eq!(confirmed(&home, "watch"), held);
-}
-
-#[test]
-#[ignore = "long"]
 fn a_payment_that_never_confirmed_closes_no_gap() {
     let (home, node, _, bob) = two_wallets("gap");
     node.pay(&bob, 10 * TALLY, Some(40), false);
