@@ -20,6 +20,8 @@ concurrency:
 
 jobs:
   readme:
+    env:
+      TALLY_ALL_ROUNDS: 1
     strategy:
       fail-fast: false
       matrix:

@@ -36,9 +36,9 @@ pub fn is_ci() -> bool {
     tally_process::arguments::variable("CI").is_some()
 }
 
-/// How many rounds a random test runs: all where `CI` is set, and otherwise a sixteenth.
+/// How many rounds a random test runs: all where `TALLY_ALL_ROUNDS` is set, and otherwise a sixteenth.
 pub fn rounds(full: u32) -> u32 {
-    if is_ci() { full } else { full.div_ceil(16) }
+    if tally_process::arguments::variable("TALLY_ALL_ROUNDS").is_some() { full } else { full.div_ceil(16) }
 }
 
 /// The words of a command that a program has printed, as a shell splits them. A path with a space is one word.

@@ -7,6 +7,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use tally_testing::skip::find_tool;
 use tempfile::TempDir;
 use ureq::Agent;
 
@@ -26,6 +27,10 @@ const PAUSE: Duration = Duration::from_millis(20);
 const UNSEEN_PAGES: &str = "InitialWebUI,PreloadTopChromeWebUI,SpareRendererForSitePerProcess,WebUIOmniboxAimPopup,WebUIOmniboxPopup,WebUIReloadButton";
 const WIDTH: u32 = 1400;
 const HEIGHT: u32 = 1000;
+/// Of that height, Chromium's own bars take this much.
+const BARS_HEIGHT: u32 = 143;
+/// Chromium's engine without the browser around it. It needs much less processor time, but has no preferences.
+const HEADLESS_SHELL: &str = "chromium-headless-shell";
 
 /// What draws the pages and runs their scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,18 +75,24 @@ struct Installed {
 
 impl Installed {
     #[track_caller]
-    fn find(engine: Engine) -> Installed {
+    fn find(engine: Engine, preferences: &Value) -> Installed {
         let (browsers, driver, packages) = engine.programs();
-        Installed { engine, browser: require(browsers, packages), driver: require(&[driver], packages) }
+        let is_shell_enough = engine == Engine::Chromium && *preferences == json!({});
+        let shell = if is_shell_enough { find_tool(HEADLESS_SHELL) } else { None };
+
+        let browser = shell.unwrap_or_else(|| require(browsers, packages));
+        Installed { engine, browser, driver: require(&[driver], packages) }
     }
 
     /// What to ask the driver for.
     fn capabilities(&self, profile: &Path, preferences: &Value) -> Value {
         match self.engine {
             Engine::Chromium => {
+                let is_shell = self.browser.ends_with(HEADLESS_SHELL);
+                let height = if is_shell { HEIGHT - BARS_HEIGHT } else { HEIGHT };
                 let mut arguments = vec![
                     "--headless=new".to_owned(),
-                    format!("--window-size={WIDTH},{HEIGHT}"),
+                    format!("--window-size={WIDTH},{height}"),
                     "--disable-dev-shm-usage".to_owned(),
                     "--no-first-run".to_owned(),
                     format!("--disable-features={UNSEEN_PAGES}"),
@@ -92,7 +103,7 @@ impl Installed {
                     arguments.push("--no-sandbox".to_owned());
                 }
                 json!({
-                    "browserName": "chrome",
+                    "browserName": if is_shell { "chrome-headless-shell" } else { "chrome" },
                     "goog:loggingPrefs": { "browser": "ALL" },
                     "goog:chromeOptions": { "binary": self.browser, "args": arguments, "prefs": preferences },
                 })
@@ -116,7 +127,7 @@ impl Browser {
     /// The same in any engine, with some of the browser's own preferences.
     #[track_caller]
     pub fn start_with(engine: Engine, preferences: &Value) -> Browser {
-        let installed = &Installed::find(engine);
+        let installed = &Installed::find(engine, preferences);
         let profile = tempfile::tempdir().expect("a directory");
         let driver = Driver::start(installed, profile.path());
         let wanted = json!({ "capabilities": { "alwaysMatch": installed.capabilities(profile.path(), preferences) } });

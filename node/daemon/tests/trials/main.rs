@@ -1,5 +1,5 @@
 //! Hundreds of kills, flipped bits and lost files, against the real program. `cargo test` runs a few of each, and a few
-//! dozen where `CI` is set; as a program it runs as many as requested:
+//! dozen with `TALLY_ALL_ROUNDS`; as a program it runs as many as requested:
 //!
 //! ```text
 //! cargo test -p tally-node --test trials -- --kills 1000 --seed 7 --json

@@ -26,6 +26,7 @@ fn error_of(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "takes a minute: .ci/run rounds"]
 fn every_row_compares_both_programs() {
     let size = ["--pairs", "1", "--inputs", "30", "--payments", "20", "--json"];
     let output = against_core(STAND_IN, "30.0.0", &size);

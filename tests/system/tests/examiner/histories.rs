@@ -285,8 +285,7 @@ fn ask_both(seed: u64, core: &mut chain::Chain, judge: &mut Judge, block: &Block
 #[test]
 fn two_implementations_agree_about_random_histories() {
     let number = |name: &str, usual: u64| std::env::var(name).map_or(usual, |text| text.parse().expect("a number"));
-    // CI has more time than somebody who tries the tests once.
-    let usual = if tally_testing::is_ci() { 200 } else { 20 };
+    let usual = tally_testing::rounds(320).into();
     let (histories, seed) = (number("TALLY_HISTORIES", usual), number("TALLY_SEED", 1));
     let params = Arc::new(params());
     let file = tempfile::NamedTempFile::new().expect("a file");
