@@ -21,6 +21,7 @@ const UP_LIMIT: Duration = Duration::from_secs(20);
 /// How long nodes without an `up` may take.
 const NODE_LIMIT: Duration = Duration::from_secs(10);
 
+/// How long an attack may take to end after its node.
 const ATTACK_LIMIT: Duration = Duration::from_secs(2);
 
 const PAUSE: Duration = Duration::from_millis(20);

@@ -30,7 +30,7 @@ use super::{CommonArgs, nodes, requests, turns};
 pub fn run(args: &CommonArgs) -> Result<(), Error> {
     let layout = args.dir.open()?;
     if turns::is_busy(&layout) {
-        say("note: a save or a restore is under way; it stops the nodes, and starts them again by itself");
+        say("note: the network is being saved, restored or stopped, so its nodes may be down");
     }
     let report = Report::of_running(&layout)?;
 

@@ -14,7 +14,7 @@ const NOTE_AFTER: Duration = Duration::from_secs(4);
 
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Whether the network is being saved or restored: by its `up`, or by a command that has locked the stopped network.
+/// Whether the network is being saved, restored or stopped: by its `up`, or by another command that has its lock.
 pub fn is_busy(layout: &Layout) -> bool {
     let is_in_job = match State::load(layout) {
         Ok(Some(state)) => state.is_busy,
@@ -29,7 +29,7 @@ pub fn wait(layout: &Layout) {
         return;
     }
 
-    say("note: this command waits for a save or a restore, and has changed nothing yet; Ctrl-C cancels it");
+    say("note: the network is being saved, restored or stopped; this command waits, and Ctrl-C cancels it");
     while is_busy(layout) {
         thread::sleep(PAUSE);
     }

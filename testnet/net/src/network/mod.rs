@@ -254,7 +254,7 @@ pub struct State {
     /// The nodes that fail again and again, each with its last reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failing: BTreeMap<usize, String>,
-    /// Whether a save or a restore is under way, which stops all nodes and starts them again.
+    /// Whether a save, a restore or the final stop is under way. Each stops all nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_busy: bool,
 }

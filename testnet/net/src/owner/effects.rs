@@ -79,7 +79,7 @@ pub(super) fn make_calls(client: &Client, calls: &[Call]) -> Result<Option<f64>,
             Call::Redial { address } => links::redial(client, address),
         };
 
-        // A refusal is final, unless the node is repairing its store. A program of the user may lack a method, for example.
+        // A refusal is final, unless the node is repairing its store. A user's build may lack a method, for example.
         if answer.as_ref().is_err_and(|error| error.as_rpc().is_none_or(|refusal| refusal.code == IN_WARMUP)) {
             answer?;
         }

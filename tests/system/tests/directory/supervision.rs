@@ -101,7 +101,7 @@ fn commands_wait_for_a_restore() {
     eventually("the restore has stopped the node", || !shell.processes("running-programs/node-1.").is_empty());
 
     let mut waiting = ["testnet mine", "testnet rpc uptime", "testnet person carol"].map(|line| shell.start(line));
-    waiting.iter_mut().for_each(|job| job.wait_for_text("waits for a save or a restore"));
+    waiting.iter_mut().for_each(|job| job.wait_for_text("is being saved, restored or stopped"));
     fs::remove_file(hold).unwrap();
 
     restore.finish().expect(0, "is back at");
