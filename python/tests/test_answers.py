@@ -31,6 +31,8 @@ def fixed_keys() -> None:
 def test_answers_get_their_replies(lesson: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("MPLBACKEND", "agg")
     _, *answers = re.split(r"^Question \d+\n", (ANSWERS / f"{lesson.stem}.txt").read_text(), flags=re.MULTILINE)
+    # Some replies follow from simulated races, which chance could move to another reply.
+    random.seed(SEED)
     surprises = []
     with open_kernel() as names:
         for question, listed in zip(read_questions(lesson), answers, strict=True):
