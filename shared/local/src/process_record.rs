@@ -68,7 +68,10 @@ pub fn start(mut command: Command, data_dir: &Path, log: &Path) -> Result<NodePr
     let pid = process.pid();
     let record = ProcessRecord { pid, start_time: start_time(pid), data_dir: data_dir.to_owned() };
     let text = serde_json::to_vec(&record).map_err(io::Error::from);
-    text.and_then(|text| file.write_all(&text)).and_then(|()| file.unlock()).map_err(cannot_write)?;
+    text.and_then(|text| file.write_all(&text)).map_err(cannot_write)?;
+
+    // Wine reports an error although it unlocks the file. Closing the file unlocks it too.
+    let _ = file.unlock();
     Ok(process)
 }
 
