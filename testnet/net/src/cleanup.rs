@@ -145,6 +145,16 @@ fn end_run(layout: &Layout) -> Result<usize, Error> {
 
 /// Stops the nodes of an attack that was killed, and removes its files.
 fn end_attack(layout: &Layout) -> Result<(), Error> {
+    // An attack that still runs may remove its directory at any moment. Then nothing is left to clear.
+    if let Err(error) = clear_attackers_dir(layout)
+        && layout.attackers_dir().exists()
+    {
+        return Err(error);
+    }
+    files::remove_if_there(&layout.attack())
+}
+
+fn clear_attackers_dir(layout: &Layout) -> Result<(), Error> {
     if let Some(attackers) = attackers_layout(layout)? {
         end_ours(&attackers, NODE_LIMIT);
         require_ended(&attackers)?;
@@ -155,7 +165,7 @@ fn end_attack(layout: &Layout) -> Result<(), Error> {
             fs::remove_dir_all(attackers.dir()).map_err(Error::file("remove", attackers.dir()))?;
         }
     }
-    files::remove_if_there(&layout.attack())
+    Ok(())
 }
 
 /// Removes the chain, which is every node's directory, and the payment channels on it.
