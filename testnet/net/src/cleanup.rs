@@ -93,16 +93,28 @@ pub fn take_over(layout: &Layout, request: StopRequest) -> Result<FileLock, Erro
 
 /// Stops the nodes of a network and of its attacker, and touches no file. The directory may be untrusted.
 pub fn stop_nodes(layout: &Layout) -> Result<(), Error> {
-    if let Some(attackers) = attackers_layout(layout)? {
-        end_ours(&attackers, NODE_LIMIT);
-    }
     end_ours(layout, NODE_LIMIT);
+    in_attackers_dir(layout, end_attackers_nodes)?;
     require_ended(layout)
 }
 
-fn attackers_layout(layout: &Layout) -> Result<Option<Layout>, Error> {
+/// Runs `action` on the attacker's directory, if there is one. A running attack may remove that directory at any
+/// moment, and then nothing is left to do.
+fn in_attackers_dir(layout: &Layout, action: impl FnOnce(&Layout) -> Result<(), Error>) -> Result<(), Error> {
     let dir = layout.attackers_dir();
-    (dir.is_dir() && !dir.is_symlink()).then(|| Layout::open(Some(&dir))).transpose()
+    if !dir.is_dir() || dir.is_symlink() {
+        return Ok(());
+    }
+
+    match Layout::open(Some(&dir)).and_then(|attackers| action(&attackers)) {
+        Err(_) if !dir.exists() => Ok(()),
+        result => result,
+    }
+}
+
+fn end_attackers_nodes(attackers: &Layout) -> Result<(), Error> {
+    end_ours(attackers, NODE_LIMIT);
+    require_ended(attackers)
 }
 
 /// Stops nodes that no `up` looks after, removes the files that say that something runs, and completes an interrupted
@@ -145,27 +157,17 @@ fn end_run(layout: &Layout) -> Result<usize, Error> {
 
 /// Stops the nodes of an attack that was killed, and removes its files.
 fn end_attack(layout: &Layout) -> Result<(), Error> {
-    // An attack that still runs may remove its directory at any moment. Then nothing is left to clear.
-    if let Err(error) = clear_attackers_dir(layout)
-        && layout.attackers_dir().exists()
-    {
-        return Err(error);
-    }
-    files::remove_if_there(&layout.attack())
-}
-
-fn clear_attackers_dir(layout: &Layout) -> Result<(), Error> {
-    if let Some(attackers) = attackers_layout(layout)? {
-        end_ours(&attackers, NODE_LIMIT);
-        require_ended(&attackers)?;
+    in_attackers_dir(layout, |attackers| {
+        end_attackers_nodes(attackers)?;
 
         // The attack itself ends as soon as it misses its node.
         waiting::until(ATTACK_LIMIT, PAUSE, || (!is_held(&layout.attack_lock())).then_some(()));
-        if network::refuse_strangers(&attackers).is_ok() {
+        if network::refuse_strangers(attackers).is_ok() {
             fs::remove_dir_all(attackers.dir()).map_err(Error::file("remove", attackers.dir()))?;
         }
-    }
-    Ok(())
+        Ok(())
+    })?;
+    files::remove_if_there(&layout.attack())
 }
 
 /// Removes the chain, which is every node's directory, and the payment channels on it.
@@ -233,4 +235,25 @@ pub(crate) fn undo_first_start(layout: &Layout) -> Result<(), Error> {
     delete_first_wallets(layout)?;
     files::remove_if_there(&layout.network_file())?;
     files::remove_if_there(&layout.first_settings())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_attack_may_remove_its_own_directory() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let layout = Layout::create(Some(dir.path())).expect("a layout");
+        fs::create_dir(layout.attackers_dir()).expect("made");
+
+        let failed = in_attackers_dir(&layout, |attackers| Err(Error::Orphans { dir: attackers.dir().to_owned() }));
+        failed.expect_err("the directory is still there");
+
+        let removed = in_attackers_dir(&layout, |attackers| {
+            fs::remove_dir(attackers.dir()).expect("removed");
+            Err(end_attackers_nodes(attackers).expect_err("its nodes cannot be listed"))
+        });
+        removed.expect("nothing is left to do");
+    }
 }
