@@ -96,7 +96,7 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
     print_line(&format!("the chain in {dir} is deleted; the next `{} up` starts {next}", typed("testnet")))
 }
 
-/// Returns the people whose wallets the user gives up. Scripts are not asked, and give up none.
+/// Returns the people whose wallets the user agrees to delete. Scripts are not asked, and agree to none.
 fn ask_consent(args: &ResetArgs, added: Vec<String>) -> Result<Vec<String>, Error> {
     if added.is_empty() || args.common.json || !io::stdin().is_terminal() {
         return Ok(Vec::new());
@@ -111,7 +111,7 @@ fn ask_consent(args: &ResetArgs, added: Vec<String>) -> Result<Vec<String>, Erro
     Err(error.with_hint("`testnet save FILE` keeps the network as it is now"))
 }
 
-/// Copies the wallets of added people, except those that the user gives up. Returns the directory with the copies.
+/// Copies the wallets of added people, except those that the user agrees to delete. Returns their directory.
 fn copy_added_wallets(layout: &Layout, may_delete: &[String]) -> Result<Option<PathBuf>, Error> {
     let mut owners = added_wallets(layout);
     owners.retain(|name| !may_delete.contains(name) && layout.wallet(name).exists());

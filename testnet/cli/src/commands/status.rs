@@ -40,7 +40,7 @@ pub fn run(args: &CommonArgs) -> Result<(), Error> {
         say(&format!("note: `testnet up` was killed, but its nodes still run; `testnet down --dir {dir}` stops them"));
     }
     if let Err(error) = require_only_ours(&layout) {
-        say(&format!("note: {error}; {}", error.hint().unwrap_or_default()));
+        say(&format!("note: {}", error.to_line()));
     }
     if requests::is_up_silent(&layout) {
         say(requests::UP_IS_SILENT);

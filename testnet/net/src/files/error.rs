@@ -230,6 +230,14 @@ impl Error {
         }
     }
 
+    /// The message and the hint in one line, for an error that does not end the command.
+    pub fn to_line(&self) -> String {
+        match self.hint() {
+            Some(hint) => format!("{self}; {hint}"),
+            None => self.to_string(),
+        }
+    }
+
     pub fn hint(&self) -> Option<String> {
         Some(match self {
             Error::Damaged { path, dir, .. } => hint_for_damage(path, dir),

@@ -73,8 +73,10 @@ fn wait_for_end(mut awaited: Vec<&OurProcess>, limit: Duration) -> Vec<&OurProce
 pub fn require_ended(layout: &Layout) -> Result<(), Error> {
     let left = our_processes(layout);
     if left.is_empty() {
-        wait_for_moved_nodes(layout);
-        return require_only_ours(layout);
+        return layout.node_names()?.iter().try_for_each(|node| {
+            wait_for_moved_node(layout, node);
+            require_unused(layout, node)
+        });
     }
 
     let names = Vec::from_iter(left.iter().map(|process| format!("{} (pid {})", process.node, process.pid())));
@@ -84,11 +86,9 @@ pub fn require_ended(layout: &Layout) -> Result<(), Error> {
 }
 
 /// After a move, a node's record names the old path. Such a node stops by itself.
-fn wait_for_moved_nodes(layout: &Layout) {
-    for node in layout.node_names().unwrap_or_default() {
-        let Some(record) = ProcessRecord::read(&layout.node_dir(&node)) else { continue };
-        waiting::until(MOVED_LIMIT, PAUSE, || (!is_in_use(layout, &node) || !record.is_running()).then_some(()));
-    }
+fn wait_for_moved_node(layout: &Layout, node: &str) {
+    let Some(record) = ProcessRecord::read(&layout.node_dir(node)) else { return };
+    waiting::until(MOVED_LIMIT, PAUSE, || (!is_in_use(layout, node) || !record.is_running()).then_some(()));
 }
 
 /// Fails if a process without a record uses the directory of any node.

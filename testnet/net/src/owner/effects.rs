@@ -44,8 +44,7 @@ impl Owner {
         match self.nodes[node].start(start) {
             Ok(pid) => Report::Started { pid },
             Err(error) => {
-                let hint = error.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
-                Report::NotStarted(Ending { how: format!("did not start: {error}{hint}"), ..Ending::default() })
+                Report::NotStarted(Ending { how: format!("did not start: {}", error.to_line()), ..Ending::default() })
             }
         }
     }
