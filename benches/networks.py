@@ -53,7 +53,7 @@ def main() -> None:
     print(f"{options.tests} tests, {options.workers} at a time: {took:.1f} s")
     for name, times in zip(STEPS, zip(*(times for _, times in tests), strict=True), strict=True):
         print(f"{name:8} {median(times):6.3f} s")
-    running = subprocess.run(["ps", "-A", "-o", "args="], capture_output=True, text=True, check=True).stdout
+    running = subprocess.run(["ps", "-A", "-ww", "-o", "args="], capture_output=True, text=True, check=True).stdout
     left = [str(directory) for directory, _ in tests if directory.exists() or str(directory) in running]
     print(f"left behind: {', '.join(left) or 'nothing'}")
 

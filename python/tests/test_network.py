@@ -20,7 +20,7 @@ from tallystick.programs import find
 
 def processes_in(directory: Path) -> list[str]:
     """The command lines that name this directory."""
-    found = subprocess.run(["ps", "-A", "-o", "args="], capture_output=True, text=True, check=True)
+    found = subprocess.run(["ps", "-A", "-ww", "-o", "args="], capture_output=True, text=True, check=True)
     return [line for line in found.stdout.splitlines() if str(directory) in line]
 
 
