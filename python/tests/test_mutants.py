@@ -63,7 +63,7 @@ def reach_functions(lesson: Path, names: dict[str, Any]) -> Iterator[tuple[str, 
 def test_mutants_are_refused_or_equivalent(lesson: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # A check reads the clock at each line, so this clock counts lines, and the speed of the machine plays no part.
     clock = count().__next__
-    monkeypatch.setattr(lessons, "time", SimpleNamespace(process_time=clock))
+    monkeypatch.setattr(lessons, "time", SimpleNamespace(process_time=clock, monotonic=clock))
     # The examiner takes seconds. Here it accepts everything, so the examples alone must find each mistake.
     monkeypatch.setattr(Runner, "examine", lambda *_: nullcontext(["0 of 0 points\n"]))
     print("seed", SEED)

@@ -237,13 +237,15 @@ class Endless(Exception):
 def attempt(answer: Any, *arguments: object, shown: str = "Your function") -> Any:
     """Calls a student's function. If it fails or does not end, this returns what to say about that."""
     end = time.process_time() + PATIENCE
+    # Reading the processor time is a system call, which is too slow for every line of a quick function.
+    earliest_end = time.monotonic() + PATIENCE
     names = getattr(answer, "__globals__", None)
 
     def watch(frame: FrameType, event: str, _: object) -> Any:
         # Only the student's own lines may be interrupted.
         if frame.f_globals is not names:
             return None
-        if time.process_time() > end:
+        if time.monotonic() > earliest_end and time.process_time() > end:
             raise Endless
         return watch
 
