@@ -19,9 +19,8 @@ use tally_primitives::sync::lock;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, Output, Transaction};
 use tally_primitives::units::Amount;
 use tally_primitives::{encode, merkle};
-use tally_process::lines;
 use tally_rpc::address::AddressValidity;
-use tally_rpc::client::{Auth, Client, ClientError};
+use tally_rpc::client::{Auth, Client, ClientError, ask_at_terminal};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
@@ -352,10 +351,15 @@ impl Poller<'_> {
     /// Changes to the next node, with a pause when all have failed. Returns false if the thread must end.
     fn recover(&mut self, index: usize, client: &Client, error: MinerError) -> bool {
         self.following = None;
-        // Another node may allow it.
-        let is_forbidden = self.shared.nodes.count() == 1
-            && matches!(&error, MinerError::Node(ClientError::Rpc(error)) if error.code == FORBIDDEN);
-        if !self.was_connected && (is_forbidden || matches!(error, MinerError::AddressRefused { .. })) {
+        // With several nodes, another one may work.
+        let is_only_node = self.shared.nodes.count() == 1;
+        let is_hopeless = match &error {
+            MinerError::AddressRefused { .. } => true,
+            MinerError::Node(ClientError::Rpc(error)) => is_only_node && error.code == FORBIDDEN,
+            MinerError::Node(ClientError::Untrusted { .. }) => is_only_node,
+            _ => false,
+        };
+        if !self.was_connected && is_hopeless {
             self.events.send(Event::Failed(error));
             return false;
         }
@@ -405,7 +409,7 @@ impl Nodes {
         let mut clients = Vec::with_capacity(urls.len());
         for (index, url) in urls.iter().enumerate() {
             let client = Client::new(complete_url(url, usual_port)?, auth_of(auth, index, urls.len())?);
-            clients.push(Mutex::new(Arc::new(client.with_cookie_scope(cookie_scope).telling(lines::say))));
+            clients.push(Mutex::new(Arc::new(client.with_cookie_scope(cookie_scope))));
         }
         Ok(Nodes { clients, current: AtomicUsize::new(0), finder: None })
     }
@@ -415,10 +419,18 @@ impl Nodes {
         Nodes { finder, ..self }
     }
 
+    /// Asks the user about each node whose certificate is unknown, also about the spare ones. Later, the status line
+    /// would be drawn over the question.
+    pub fn ask_about_certificates(&self, limit: Duration) {
+        for index in 0..self.count() {
+            self.client(index).ask_now(limit, ask_at_terminal);
+        }
+    }
+
     fn find_again(&self) {
         if let Some((url, auth)) = self.finder.as_ref().map(NodeFinder::find) {
             let client = Client::new(url, auth).with_cookie_scope(CookieScope::OwnNode);
-            *lock(&self.clients[0]) = Arc::new(client.telling(lines::say));
+            *lock(&self.clients[0]) = Arc::new(client);
         }
     }
 

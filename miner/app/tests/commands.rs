@@ -94,7 +94,7 @@ fn a_wrong_cookie_or_password_is_code_4() {
     let cookie = directory.path().join(".cookie");
     fs::write(&cookie, "__cookie__:wrong").expect("written");
     let token = directory.path().join("token");
-    let claims = Claims { user: "class".to_owned(), rights: Rights::all(), end: 0 };
+    let claims = Claims { user: "class".to_owned(), rights: Rights::all(), end: 0, fingerprint: None };
     fs::write(&token, TokenKey::new([7; 64]).sign(&claims).expect("a token")).expect("written");
     let run = ["run", "--rpc", &node.url(), "--address", &address];
     let with = |more: &[&str]| -> Vec<String> { run.iter().chain(more).map(ToString::to_string).collect() };

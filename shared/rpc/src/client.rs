@@ -1,6 +1,6 @@
 //! A blocking client that keeps its connection open between calls, and never waits longer than its time limit.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -11,15 +11,16 @@ use serde_json::{Value, json};
 use tally_present::clocks::Clocks;
 use tally_present::fate::{Found, TransactionFate};
 use tally_primitives::address::Address;
-use tally_primitives::hash::{BlockHash, Txid};
+use tally_primitives::hash::{BlockHash, Fingerprint, Txid};
 use tally_primitives::parsing::{printable, text};
 use tally_primitives::sync::lock;
 use tally_primitives::units::Height;
 use tally_tls::client::Trust;
+use tally_tls::first_contact::FirstContact;
 use tally_tls::known::KnownServers;
-use ureq::Agent;
 use ureq::config::Config;
 use ureq::unversioned::transport::{Connector, TcpConnector};
+use ureq::{Agent, Body, http};
 
 use crate::address::{AddressHistory, AddressQuery, AddressTransaction, AddressUtxo, AddressUtxos};
 use crate::chain::{BlockInfo, BlockchainInfo, ChainTip, DeploymentsInfo, HeaderInfo, TxOutSetInfo};
@@ -39,6 +40,10 @@ mod resolver;
 
 use connector::{Failure, TlsConnector, server_of};
 use resolver::HostResolver;
+pub use tally_tls::first_contact::{UnknownServer, ask_at_terminal};
+
+/// Asks the user whether to trust a server that nobody else vouches for, as [`ask_at_terminal`] does.
+pub type AskUser = fn(&UnknownServer) -> bool;
 
 /// The longest answer in bytes. A verbose block of 1 MB with small transactions has less.
 const MAX_ANSWER_BYTES: u64 = 64 << 20;
@@ -108,6 +113,21 @@ impl Auth {
             _ => Auth::CookieFile(cookie),
         }
     }
+
+    /// The fingerprint of the certificate that the token vouches for.
+    fn fingerprint_in_token(&self) -> Option<Fingerprint> {
+        let text = match self {
+            Auth::Token(text) => text.clone(),
+            Auth::TokenFile(path) => read_text(path).ok()?,
+            _ => return None,
+        };
+        token::explain(&token::find(&text).ok()?).ok()?.fingerprint
+    }
+}
+
+/// People copy cookies and tokens from other machines, and shells save them in their own way.
+fn read_text(path: &Path) -> io::Result<String> {
+    Ok(text::decode(&node_file::read(path)?)?)
 }
 
 /// Time limits of a client.
@@ -138,7 +158,7 @@ pub enum ClientError {
     /// The node refuses the credentials, or the file with them cannot be used.
     #[error("the node at {url} does not let us in: {reason}")]
     Unauthorized { url: String, reason: String },
-    /// The node shows another certificate than the one that is known.
+    /// Nobody vouches for the node's certificate, or another one is known. Nothing was sent.
     #[error("the connection to {url} is not safe: {reason}")]
     Untrusted { url: String, reason: String },
     /// The node answered with an error.
@@ -174,7 +194,9 @@ pub struct Client {
     timeouts: Timeouts,
     known: Option<KnownServers>,
     own_node: Option<PathBuf>,
-    tell: fn(&str),
+    ask: AskUser,
+    /// The certificate that the user has accepted. The file of known servers may be read-only.
+    accepted: Arc<Mutex<Option<Fingerprint>>>,
     authorization: Mutex<Option<String>>,
     next_id: AtomicU64,
 }
@@ -204,20 +226,31 @@ impl Client {
             timeouts,
             known: KnownServers::of_user(),
             own_node,
-            tell: |_| (),
+            ask: |_| false,
+            accepted: Arc::default(),
             authorization: Mutex::new(None),
             next_id: AtomicU64::new(1),
         };
         client.connected_anew()
     }
 
-    /// Tells the user when it remembers the certificate of a new server.
+    /// Asks the user about a server that nobody else vouches for. Without this, the client refuses such a server.
     #[must_use]
-    pub fn telling(self, tell: fn(&str)) -> Client {
-        Client { tell, ..self }.connected_anew()
+    pub fn asking(self, ask: AskUser) -> Client {
+        Client { ask, ..self }
     }
 
-    /// Remembers certificates in this file, and not in the user's.
+    /// Connects now, without a password or a token, and asks the user if nobody else vouches for the server. This is
+    /// for a program that cannot ask later. Its next call reports any failure.
+    pub fn ask_now(&self, limit: Duration, ask: AskUser) {
+        if self.url.starts_with("https://")
+            && let Err(error) = self.send(limit, &[], None)
+        {
+            self.ask_about_server(&error, ask);
+        }
+    }
+
+    /// Takes the known servers from this file, and not from the user's.
     #[must_use]
     pub fn remembering_in(self, path: PathBuf) -> Client {
         Client { known: Some(KnownServers::new(path)), ..self }.connected_anew()
@@ -246,11 +279,15 @@ impl Client {
             .user_agent(concat!("tally-rpc/", env!("CARGO_PKG_VERSION")))
             .build();
         let directory = self.own_node.clone();
+        let auth = self.auth.clone();
+        let accepted = Arc::clone(&self.accepted);
+        let vouches =
+            move |shown: Fingerprint| *lock(&accepted) == Some(shown) || auth.fingerprint_in_token() == Some(shown);
         let trust = Trust {
             server: server_of(&self.url),
             known: self.known.clone(),
             own: Box::new(move || NodeFile::read(directory.as_ref()?)?.certificate),
-            tell: self.tell,
+            first_contact: FirstContact::Check(Box::new(vouches)),
         };
         let certificate = match &self.auth {
             Auth::Certificate(path) => Some(path.clone()),
@@ -367,20 +404,16 @@ impl Client {
         body: &[u8],
         authorization: Option<&str>,
     ) -> Result<(u16, Vec<u8>), ClientError> {
-        let mut request = self
-            .agent
-            .post(&self.url)
-            .config()
-            .timeout_global(Some(limit))
-            .build()
-            .header("content-type", "application/json");
-        if let Some(value) = authorization {
-            request = request.header("authorization", value);
+        // The question comes between two connections: no handshake would wait for the user's answer.
+        let mut sent = self.send(limit, body, authorization);
+        if sent.as_ref().is_err_and(|error| self.ask_about_server(error, self.ask)) {
+            sent = self.send(limit, body, authorization);
         }
-        let mut response = request.send(body).map_err(|error| match error {
+
+        let mut response = sent.map_err(|error| match error {
             ureq::Error::BadUri(_) | ureq::Error::Http(_) | ureq::Error::Protocol(_) => self.bad_answer(method, error),
             ureq::Error::Other(error) => match error.downcast_ref::<Failure>() {
-                Some(Failure::Distrust(_)) => {
+                Some(Failure::Distrust { .. }) => {
                     ClientError::Untrusted { url: self.url.clone(), reason: error.to_string() }
                 }
                 Some(Failure::OwnCertificate(_)) => self.unauthorized(error.to_string()),
@@ -400,6 +433,39 @@ impl Client {
         Ok((status, answer))
     }
 
+    fn send(
+        &self,
+        limit: Duration,
+        body: &[u8],
+        authorization: Option<&str>,
+    ) -> Result<http::Response<Body>, ureq::Error> {
+        let mut request = self
+            .agent
+            .post(&self.url)
+            .config()
+            .timeout_global(Some(limit))
+            .build()
+            .header("content-type", "application/json");
+        if let Some(value) = authorization {
+            request = request.header("authorization", value);
+        }
+        request.send(body)
+    }
+
+    /// Asks the user if the error is an unknown certificate. Returns whether the user accepts it.
+    fn ask_about_server(&self, error: &ureq::Error, ask: AskUser) -> bool {
+        let ureq::Error::Other(error) = error else { return false };
+        let Some(Failure::Distrust { unknown: Some(unknown), .. }) = error.downcast_ref::<Failure>() else {
+            return false;
+        };
+
+        let is_accepted = ask(unknown);
+        if is_accepted {
+            *lock(&self.accepted) = Some(unknown.shown);
+        }
+        is_accepted
+    }
+
     fn read_authorization(&self) -> Result<Option<String>, ClientError> {
         match &self.auth {
             Auth::Certificate(_) if !self.url.starts_with("https://") => {
@@ -408,7 +474,7 @@ impl Client {
             Auth::None | Auth::Certificate(_) => Ok(None),
             Auth::UserPass { user, password } => Ok(Some(auth::basic(&format!("{user}:{password}")))),
             Auth::Token(token) => self.bearer(token),
-            Auth::TokenFile(path) => match node_file::read(path).and_then(|bytes| Ok(text::decode(&bytes)?)) {
+            Auth::TokenFile(path) => match read_text(path) {
                 Ok(token) => self.bearer(&token),
                 Err(error) => Err(self.unauthorized(format!("cannot read the token in {}: {error}", path.display()))),
             },
@@ -434,8 +500,7 @@ impl Client {
     }
 
     fn read_cookie(&self, path: &Path) -> Result<String, ClientError> {
-        // People copy cookies from other machines, and shells save them in their own way.
-        match node_file::read(path).and_then(|bytes| Ok(text::decode(&bytes)?)) {
+        match read_text(path) {
             Ok(cookie) => Ok(auth::basic(cookie.trim().lines().next().unwrap_or_default())),
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 // The node deletes its cookie when it stops. Without a cookie it is not running.

@@ -14,6 +14,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 use tally_present::date;
+use tally_primitives::hash::Fingerprint;
 
 use crate::node_file;
 use crate::rights::Rights;
@@ -27,7 +28,7 @@ const HEADER: &str = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9";
 /// Length of a key: as long as a block of SHA-256, for which HMAC needs no padding.
 pub const KEY_BYTES: usize = 64;
 
-/// What a token says, with the names of RFC 7519 and RFC 8693.
+/// What a token says, with the names of RFC 7519 and RFC 8693 where they have one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
     /// Who uses the token, as its maker named them.
@@ -39,6 +40,10 @@ pub struct Claims {
     /// When the token expires, in seconds since 1970.
     #[serde(rename = "exp")]
     pub end: u32,
+    /// The fingerprint of the node's certificate. With it, a client recognises the node before it sends the token. The
+    /// node ignores it, because clients may see the certificate of a proxy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<Fingerprint>,
 }
 
 impl Claims {

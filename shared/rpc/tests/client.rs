@@ -189,7 +189,7 @@ fn the_cookie_of_a_starting_node_goes_nowhere() {
 
 #[test]
 fn a_new_token_is_read_from_its_file() {
-    let claims = |user: &str| Claims { user: user.to_owned(), rights: Rights::all(), end: 1_000 };
+    let claims = |user: &str| Claims { user: user.to_owned(), rights: Rights::all(), end: 1_000, fingerprint: None };
     let token = |user: &str| TokenKey::new([7; 64]).sign(&claims(user)).expect("a token");
     let (url, seen) = serve(|seen| match seen.body["id"].as_u64() {
         Some(2) if seen.connection == 0 => (401, "the token expired".to_owned()),

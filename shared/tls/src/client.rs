@@ -2,8 +2,9 @@
 //!
 //! 1. It is the one that the node wrote into its own data directory, which the client can read.
 //! 2. It is known for this server.
-//! 3. An authority that this machine trusts has signed it for the server's name.
-//! 4. Nothing is known about the server: then the client remembers it.
+//! 3. No other one is known for this server, and the user or their token vouches for it.
+//! 4. An authority that this machine trusts has signed it for the server's name.
+//! 5. No other one is known for this server, and the client trusts on first use: see [`FirstContact`].
 //!
 //! Any other certificate is refused. Somebody may have put their own server between the client and the node. The same
 //! holds if the client cannot read what it should know: the known servers, or the authorities that the user has named.
@@ -20,18 +21,19 @@ use rustls::{CertificateError as Refusal, ClientConfig, Error, OtherError, RootC
 use tally_primitives::hash::Fingerprint;
 
 use crate::certificate::{self, CertificateError, CertificateFiles, PROVIDER, check_signatures, fingerprint};
+use crate::first_contact::{FirstContact, UnknownServer};
 use crate::known::KnownServers;
 
 /// What a client knows about one server.
 pub struct Trust {
     /// `HOST:PORT`.
     pub server: String,
-    /// What the user's programs remember. Without it, only certificates of authorities and of own nodes are good.
+    /// What the user's programs remember.
     pub known: Option<KnownServers>,
     /// Reads the fingerprint that a node of this machine has written for its clients.
     pub own: Box<dyn Fn() -> Option<Fingerprint> + Send + Sync>,
-    /// Shows a message to the user.
-    pub tell: fn(&str),
+    /// What happens if `known` has no line for the server.
+    pub first_contact: FirstContact,
 }
 
 impl fmt::Debug for Trust {
@@ -100,6 +102,16 @@ pub fn is_distrust(error: &io::Error) -> bool {
     matches!(error, Some(Error::InvalidCertificate(_)))
 }
 
+/// The server, if the connection failed only because nobody has vouched for it.
+pub fn unknown_server(error: &io::Error) -> Option<UnknownServer> {
+    match error.get_ref()?.downcast_ref::<Error>()? {
+        Error::InvalidCertificate(Refusal::Other(OtherError(reason))) => {
+            reason.downcast_ref::<UnknownServer>().cloned()
+        }
+        _ => None,
+    }
+}
+
 impl Trust {
     fn check(
         &self,
@@ -112,27 +124,37 @@ impl Trust {
         if (self.own)() == Some(shown) {
             return Ok(());
         }
-        let file = self.known.as_ref().map(|known| known.path().display().to_string()).unwrap_or_default();
+
+        let path = self.known.as_ref().map(|known| known.path().to_owned());
         let known = self.known.as_ref().map(|known| known.find(&self.server)).transpose();
-        if matches!(&known, Ok(Some(known)) if known.contains(&shown)) || is_signed(certificate, chain, name, now)? {
+        let is_vouched_for = match &known {
+            Ok(Some(known)) if !known.is_empty() => known.contains(&shown),
+            Ok(_) => matches!(&self.first_contact, FirstContact::Check(vouches) if vouches(shown)),
+            Err(_) => false,
+        };
+        if is_vouched_for || is_signed(certificate, chain, name, now)? {
             return Ok(());
         }
-        match known {
-            Ok(Some(known)) if known.is_empty() => {
-                self.remember(shown);
+
+        let server = self.server.clone();
+        let file = path.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+        match (&known, &self.first_contact) {
+            (Err(error), _) => Err(Distrust::Unreadable { shown, file, reason: error.to_string() }.into()),
+            (Ok(Some(known)), _) if !known.is_empty() => Err(Distrust::Changed { server, shown, file }.into()),
+            (Ok(Some(_)), FirstContact::Remember(tell)) => {
+                self.remember(shown, *tell);
                 Ok(())
             }
-            Ok(Some(_)) => Err(Distrust::Changed { server: self.server.clone(), shown, file }.into()),
-            Ok(None) => Err(Distrust::NoHome.into()),
-            Err(error) => Err(Distrust::Unreadable { shown, file, reason: error.to_string() }.into()),
+            (Ok(None), FirstContact::Remember(_)) => Err(Distrust::NoHome.into()),
+            (Ok(_), _) => Err(UnknownServer { server, shown, file: path }.into()),
         }
     }
 
-    fn remember(&self, shown: Fingerprint) {
+    fn remember(&self, shown: Fingerprint, tell: fn(&str)) {
         let Some(known) = &self.known else { return };
         let (server, file) = (&self.server, known.path().display());
         let (what, compare) = ("the certificate of", "compare its fingerprint with the one in the node's log");
-        (self.tell)(&match known.add(server, shown) {
+        tell(&match known.add(server, shown) {
             Ok(()) => format!("{what} {server} is new, and {file} remembers it; {compare}: {shown}"),
             Err(error) => {
                 format!("{what} {server} is new, and {file} cannot remember it ({error}); {compare}: {shown}")

@@ -31,6 +31,7 @@ use tally_testnet_core::attack::AttackState;
 use tally_testnet_core::controls::Action;
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::Trust;
+use tally_tls::first_contact::FirstContact;
 use tally_tls::server::ServerCertificate;
 use tally_ui::model::Snapshot;
 use tally_web::page::STYLESHEET;
@@ -280,7 +281,11 @@ fn agent(layout: &Layout, file: &ControlFile) -> ureq::Agent {
         .build();
     let layout = layout.clone();
     let own = Box::new(move || ControlFile::load(&layout).ok()??.certificate);
-    client::agent(config, Trust { server: file.web.clone(), known: None, own, tell: |_| () }, None)
+    client::agent(
+        config,
+        Trust { server: file.web.clone(), known: None, own, first_contact: FirstContact::Refuse },
+        None,
+    )
 }
 
 fn unreadable(url: &str, error: &dyn Display) -> Error {

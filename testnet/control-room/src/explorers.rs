@@ -101,7 +101,9 @@ impl Audience {
     fn token_for_node(&self) -> Option<String> {
         let Audience::Visitors { key } = self else { return None };
         let end = now_seconds().saturating_add(TOKEN_SECONDS);
-        TokenKey::read(key)?.sign(&Claims { user: "control-room".to_owned(), rights: Rights::pages(), end }).ok()
+        TokenKey::read(key)?
+            .sign(&Claims { user: "control-room".to_owned(), rights: Rights::pages(), end, fingerprint: None })
+            .ok()
     }
 }
 

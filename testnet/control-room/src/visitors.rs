@@ -22,7 +22,12 @@ const OWNERS_SECONDS: u32 = 30 * 24 * 60 * 60;
 pub fn invite(layout: &Layout, user: &str, seconds: u32) -> Result<(String, Claims), Error> {
     let room = access::of_running(layout)?;
     let key = TokenKey::read(&layout.token_key()).ok_or_else(|| Error::NotClosed { dir: layout.dir().to_owned() })?;
-    let claims = Claims { user: user.to_owned(), rights: Rights::pages(), end: now_seconds().saturating_add(seconds) };
+    let claims = Claims {
+        user: user.to_owned(),
+        rights: Rights::pages(),
+        end: now_seconds().saturating_add(seconds),
+        fingerprint: None,
+    };
     let token = key.sign(&claims).map_err(Error::system("write JSON"))?;
     Ok((format!("{}/#token={token}", room.for_others()), claims))
 }
@@ -42,7 +47,7 @@ impl Visitors {
         let key = TokenKey::read(&self.key).ok_or(TokenError::Foreign)?;
         if same_token(token, &self.owners_token) {
             let end = now_seconds().saturating_add(OWNERS_SECONDS);
-            let claims = Claims { user: "owner".to_owned(), rights: Rights::pages(), end };
+            let claims = Claims { user: "owner".to_owned(), rights: Rights::pages(), end, fingerprint: None };
             return key.sign(&claims).map_err(|_| TokenError::Malformed);
         }
         key.for_pages(token, now_seconds())

@@ -19,9 +19,9 @@ use tally_process::home::expand;
 use tally_process::proxy::ProxyAddress;
 use tally_process::{arguments, shell};
 use tally_rpc::auth::COOKIE_FILE;
-use tally_rpc::client::Auth;
+use tally_rpc::client::{AskUser, Auth, ask_at_terminal};
 use tally_rpc::cookie_scope::CookieScope;
-use tally_rpc::url::rpc_url;
+use tally_rpc::url::{MissingScheme, lacks_scheme, rpc_url};
 use tally_wallet_core::keys::Addresses;
 use tally_wallet_library::events::EventSink;
 use tally_wallet_library::files::replace::{folder_of, is_same_file, read_text, write_atomically};
@@ -35,7 +35,6 @@ use tally_wire::peer_address::PeerAddress;
 use super::advice::CONTRACT_COMMANDS;
 use super::event_printer::print_events;
 use super::formats::{self, UnreadableFile, first_line};
-use super::notices::note_new_certificate;
 use super::options::Global;
 use super::prompt::PassphraseSource;
 use super::{Notices, ProgramError};
@@ -68,6 +67,8 @@ pub enum ContextError {
     Testnet(#[from] FindError),
     #[error(transparent)]
     Unreadable(#[from] UnreadableFile),
+    #[error(transparent)]
+    Scheme(MissingScheme),
 }
 
 #[derive(Clone, Debug)]
@@ -155,6 +156,13 @@ impl Context {
             network,
             config,
         };
+
+        if let Some(url) = global.rpc.iter().find(|url| lacks_scheme(url)) {
+            let closed = Closed::read(&context.wallet).ok();
+            let params = context.params(closed.as_ref().map(Closed::mark))?;
+            return Err(ContextError::Scheme(MissingScheme::new(url, params.rpc_port)).into());
+        }
+
         // Nobody should type a passphrase for a node that does not run.
         context.pinned_node()?;
         Ok(context)
@@ -417,7 +425,8 @@ impl Context {
 
         let entries = if self.config.rpc.is_empty() { self.usual_nodes(params) } else { self.named_nodes() };
         let endpoints = entries.iter().map(|entry| endpoint(entry, params, &self.notices)).collect::<Result<_, _>>()?;
-        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), note_new_certificate))))
+        let ask: AskUser = if self.is_background { |_| false } else { ask_at_terminal };
+        Ok(Nodes::Rpc(Box::new(RpcNodes::new(endpoints, params, self.events(), ask))))
     }
 
     /// The node of `--node`, at its current port.
@@ -502,7 +511,8 @@ fn typed_nodes(global: &Global, known: &[RpcEntry]) -> Result<Vec<RpcEntry>, Con
     }
     let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
     let by_url = |url: &String| {
-        let found = known.iter().find(|entry| entry.url == *url).cloned();
+        // The settings may have `HOST:PORT`, which must be typed with `http://`.
+        let found = known.iter().find(|entry| entry.url == *url || rpc_url(&entry.url, 0) == *url).cloned();
         found.unwrap_or_else(|| RpcEntry::at(url.clone()))
     };
     let has_credentials = global.rpc_user.is_some() || global.token_file.is_some() || global.certificate.is_some();

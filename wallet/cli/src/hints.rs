@@ -363,7 +363,7 @@ fn for_nodes(error: &NodesError) -> Option<&'static str> {
             "the node runs, but may be busy: try again, or look at its log"
         }
         NodesError::Unreachable { .. } => "start a node, or name one with --rpc URL --cookie FILE",
-        NodesError::Unauthorized { .. } => {
+        NodesError::Unauthorized { is_untrusted: false, .. } => {
             "name the node's cookie with --cookie FILE (it is in the node's data directory), a token with --token-file FILE, or a certificate of `node user`"
         }
         NodesError::Refused { source, .. } if source.code == FORBIDDEN => {

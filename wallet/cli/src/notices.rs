@@ -1,14 +1,11 @@
 //! What the program says beside a result: warnings, notes and progress, on standard error.
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
 use std::fmt::Display;
 use std::rc::Rc;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use tally_primitives::parsing::printable::one_line;
-use tally_primitives::sync::lock;
 use tally_process::lines::{self, draw_progress};
 use tally_process::tally::commands_in;
 
@@ -52,34 +49,6 @@ impl Notices {
     }
 }
 
-/// Prints the note about a certificate that the wallet trusts for the first time. If the file of known certificates
-/// cannot be written, a contract with `--every` finds the same certificate new in each round.
-pub(super) fn note_new_certificate(text: &str) {
-    static PRINTED: Mutex<RecentNotes> = Mutex::new(RecentNotes(VecDeque::new()));
-
-    if lock(&PRINTED).insert(text) {
-        Notices::default().note(text);
-    }
-}
-
-/// The last few notes, so that a server with ever new certificates cannot fill the memory.
-struct RecentNotes(VecDeque<String>);
-
-impl RecentNotes {
-    const MAX: usize = 16;
-
-    /// Returns whether the note is new.
-    fn insert(&mut self, text: &str) -> bool {
-        if self.0.iter().any(|known| known == text) {
-            return false;
-        }
-
-        self.0.push_front(text.to_owned());
-        self.0.truncate(Self::MAX);
-        true
-    }
-}
-
 /// Quick work shows no progress.
 const FIRST_PROGRESS: Duration = Duration::from_secs(2);
 
@@ -119,6 +88,3 @@ impl Drop for Progress {
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

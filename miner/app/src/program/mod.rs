@@ -110,6 +110,9 @@ fn list_kernels(is_json: bool) -> Result<(), MinerError> {
 /// How long a node may take to say how the addresses of its network begin.
 const PREFIX_PATIENCE: Duration = Duration::from_secs(3);
 
+/// How long a node may take to show its certificate before the session begins.
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(3);
+
 fn run(mut args: RunArgs) -> Result<(), MinerError> {
     if !args.stratum.is_empty() {
         return for_pools(&args);
@@ -135,6 +138,7 @@ fn for_nodes(args: &RunArgs, auth: &[Auth], own_node: Option<NodeFinder>) -> Res
     let address: Address = text.parse().map_err(|error| not_an_address(text, error, args, auth))?;
     let engine = engine_config(args)?;
     let nodes = Nodes::new(&args.rpc, usual_port(&address), auth, cookie_scope(args))?.with_finder(own_node);
+    nodes.ask_about_certificates(CERTIFICATE_TIMEOUT);
     let mut source = RpcSource::new(nodes, address.clone(), args.wait)?;
     run_session(args, engine, Payee::Address(address.to_string()), &mut source)
 }

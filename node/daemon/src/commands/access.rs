@@ -8,14 +8,16 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
 use tally_node_store::directory::permissions::act_as_owner;
 use tally_node_store::open::identity::belongs_to_node;
+use tally_primitives::hash::Fingerprint;
 use tally_primitives::parsing::text;
 use tally_process::secret_output::SecretOutput;
 use tally_process::secrets::TypedSecret;
 use tally_process::{files, lines};
 use tally_rpc::methods::METHODS;
+use tally_rpc::node_file::NodeFile;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{self, Claims, KEY_BYTES, TOKEN_KEY_FILE, TokenKey, parse_time};
-use tally_tls::certificate::CertificateFiles;
+use tally_tls::certificate::{CERTIFICATE_FILE, CertificateFiles};
 
 use super::config::Location;
 use super::config::settings::LocationArgs;
@@ -177,6 +179,7 @@ pub fn token(args: &TokenArgs) -> Result<()> {
         user: args.user.clone(),
         rights: args.methods.clone(),
         end: clock::unix_seconds().saturating_add(args.valid_for),
+        fingerprint: own_fingerprint(directory),
     };
     let token = open_key(&key, |text| TokenKey::from_file(text).is_some())?.sign(&claims);
     let token = token.map_err(CommandError::failure)?;
@@ -186,6 +189,12 @@ pub fn token(args: &TokenArgs) -> Result<()> {
     output.close_to_others();
     lines::say(&describe(&claims));
     print(format!("{token}\n").as_bytes())
+}
+
+/// The fingerprint of the certificate that the running node shows, or else of the one that it has made for itself.
+fn own_fingerprint(directory: &Path) -> Option<Fingerprint> {
+    let shown = NodeFile::read(directory).and_then(|node| node.certificate);
+    shown.or_else(|| CertificateFiles::one(&directory.join(CERTIFICATE_FILE)).fingerprint().ok())
 }
 
 /// The key of this node, or a new one if `is_valid` refuses its text.

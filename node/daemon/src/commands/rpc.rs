@@ -15,7 +15,7 @@ use tally_process::lines;
 use tally_process::shell;
 use tally_process::table::Table;
 use tally_rpc::arguments::from_command_line;
-use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
+use tally_rpc::client::{Auth, Client, ClientError, Timeouts, ask_at_terminal};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::network::Route;
 use tally_rpc::node_file::NodeFile;
@@ -187,7 +187,7 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
     let client = Client::with_timeouts(url, auth, timeouts)
         .with_cookie_scope(scope)
         .trusting_node_in(location.data_dir())
-        .telling(lines::say);
+        .asking(ask_at_terminal);
     Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()), lacks_file })
 }
 
@@ -226,7 +226,10 @@ fn failure(error: &ClientError) -> CommandError {
             };
             CommandError::new(exit_code::UNREACHABLE, error).with_hint(format!("{hint}{local}"))
         }
-        ClientError::Untrusted { .. } => CommandError::new(exit_code::REFUSED, error),
+        // The line for the known servers must stay a line of its own.
+        ClientError::Untrusted { .. } => {
+            CommandError { message: error.to_string(), hint: None, code: exit_code::REFUSED }
+        }
         ClientError::BadAnswer { .. } => CommandError::failure(error),
     }
 }

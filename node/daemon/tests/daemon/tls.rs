@@ -13,9 +13,11 @@ use tally_node_core::testing::params;
 use tally_primitives::hash::Fingerprint;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::node_file::NodeFile;
-use tally_testing::node::{Place, TestNode, program, stderr};
+use tally_rpc::token::{Claims, TOKEN_KEY_FILE, TokenKey, explain};
+use tally_testing::node::{DEADLINE, Place, TestNode, program, stderr};
 use tally_tls::certificate::{CERTIFICATE_FILE, CertificateFiles, fingerprint};
 use tally_tls::client::{Trust, configure};
+use tally_tls::first_contact::FirstContact;
 
 use super::http::exchange;
 
@@ -37,30 +39,85 @@ fn refusal(client: &Client) -> String {
     client.block_count().expect_err("it is refused").to_string()
 }
 
+/// A token for the same node that carries this fingerprint, or none.
+fn token_with(node: &TestNode, place: &Place, fingerprint: Option<Fingerprint>) -> String {
+    let Auth::Token(made) = token(place) else { unreachable!("it is a token") };
+    let claims = Claims { fingerprint, ..explain(&made).unwrap() };
+    TokenKey::read(&node.data_dir.join(TOKEN_KEY_FILE)).unwrap().sign(&claims).unwrap()
+}
+
+const OTHER: Fingerprint = Fingerprint::from_bytes([7; 32]);
+
 #[test]
-fn clients_remember_the_nodes_certificate() {
+fn a_token_vouches_for_its_node() {
+    let place = Place::new(&params());
+    place.start("node", &["--tls"]).stop();
+    let of_stopped_node = token(&place);
+    let node = place.start("node", &["--tls"]);
+    let known = place.directory.path().join("known-servers");
+
+    for auth in [of_stopped_node, token(&place)] {
+        assert!(Client::new(node.file.rpc_url(), auth).remembering_in(known.clone()).block_count().is_ok());
+    }
+    assert!(!known.exists(), "the token vouches each time");
+}
+
+#[test]
+fn another_known_certificate_overrules_token_and_user() {
     let place = Place::new(&params());
     let node = place.start("node", &["--tls"]);
-    // The cookie's directory has the certificate's fingerprint.
-    assert_eq!(node.height().get(), 0);
     let known = place.directory.path().join("known-servers");
-    let (url, token) = (node.file.rpc_url(), token(&place));
-    let client = || Client::new(&*url, token.clone()).remembering_in(known.clone());
-    assert!(client().block_count().is_ok());
-    let fingerprint = node.file.certificate.unwrap();
-    assert_eq!(fs::read_to_string(&known).unwrap(), format!("{} {fingerprint}\n", node.file.rpc));
-    assert!(node.log().contains(&fingerprint.to_string()), "its owner can compare the fingerprint");
-    assert!(client().block_count().is_ok());
+    fs::write(&known, format!("{} {OTHER}\n", node.file.rpc)).unwrap();
 
-    let other = Fingerprint::from_bytes([7; 32]);
-    fs::write(&known, format!("{} {other}\n", node.file.rpc)).unwrap();
-    assert!(matches!(client().block_count(), Err(ClientError::Untrusted { .. })));
-    let error = refusal(&client());
+    let client = Client::new(node.file.rpc_url(), token(&place)).remembering_in(known.clone()).asking(|_| true);
+    assert!(matches!(client.block_count(), Err(ClientError::Untrusted { .. })));
+
+    let error = refusal(&client);
+    let fingerprint = node.file.certificate.unwrap();
     let way_out =
         format!("the new fingerprint {fingerprint}, remove the line {} from {}", node.file.rpc, known.display());
     assert!(error.contains(&way_out), "{error}");
-    fs::write(&known, "").unwrap();
-    assert!(client().block_count().is_ok());
+}
+
+#[test]
+fn an_unknown_server_needs_the_printed_line() {
+    let place = Place::new(&params());
+    let node = place.start("node", &["--tls"]);
+    let fingerprint = node.file.certificate.unwrap();
+    assert!(node.log().contains(&fingerprint.to_string()), "its owner can compare the fingerprint");
+
+    // An old token has no fingerprint, and behind a proxy a token has another one.
+    for in_token in [None, Some(OTHER)] {
+        let home = tempfile::tempdir().unwrap();
+        let mut command = program();
+        command.arg("rpc").args(place.location("elsewhere")).args(["--url", &node.file.rpc_url(), "getblockcount"]);
+        command.env("HOME", home.path()).env("TALLY_RPC_TOKEN", token_with(&node, &place, in_token));
+
+        let refused = command.output().unwrap();
+        assert_eq!(refused.status.code(), Some(4), "{refused:?}");
+        let message = stderr(&refused);
+        let line = message.lines().last().unwrap();
+        assert_eq!(line.trim(), format!("{} {fingerprint}", node.file.rpc));
+
+        // This fails if the client has remembered the server.
+        fs::create_dir(home.path().join(".tallystick")).unwrap();
+        fs::write(home.path().join(".tallystick/known-servers"), line).unwrap();
+        assert_eq!(command.output().unwrap().stdout, b"0\n");
+    }
+}
+
+#[test]
+fn the_users_answer_holds_without_a_file() {
+    let place = Place::new(&params());
+    let node = place.start("node", &["--tls"]);
+    let auth = Auth::Token(token_with(&node, &place, None));
+    let client = Client::new(node.file.rpc_url(), auth).remembering_in(place.directory.path().join("known-servers"));
+
+    client.ask_now(DEADLINE, |_| false);
+    assert!(matches!(client.block_count(), Err(ClientError::Untrusted { .. })));
+
+    client.ask_now(DEADLINE, |_| true);
+    assert!(client.block_count().is_ok());
 }
 
 #[test]
@@ -85,7 +142,7 @@ fn the_command_line_needs_no_option_for_the_own_node() {
         "getblockcount",
     ]);
     signed.env("HOME", place.directory.path()).env("SSL_CERT_FILE", node.data_dir.join(CERTIFICATE_FILE));
-    let Auth::Token(token) = token(&place) else { unreachable!("it is a token") };
+    let token = token_with(&node, &place, None);
     assert_eq!(signed.env("TALLY_RPC_TOKEN", token).output().unwrap().stdout, b"0\n");
     assert!(!place.directory.path().join(".tallystick").exists(), "nothing had to be remembered");
 }
@@ -94,7 +151,7 @@ fn the_command_line_needs_no_option_for_the_own_node() {
 fn nothing_is_sent_if_the_authorities_cannot_be_read() {
     let place = Place::new(&params());
     let node = place.start("node", &["--tls"]);
-    let Auth::Token(token) = token(&place) else { unreachable!("it is a token") };
+    let token = token_with(&node, &place, None);
     let missing = place.directory.path().join("missing.pem");
     for (variable, path) in [("SSL_CERT_FILE", &missing), ("SSL_CERT_FILE", &place.network), ("SSL_CERT_DIR", &missing)]
     {
@@ -183,7 +240,12 @@ fn the_certificate_names_what_people_use() {
         assert!(shows_good_certificate(&node, name).is_ok_and(|shown| shown != first), "{name}");
     }
     // Our clients know the node by its first certificate, whatever name they call.
-    let trust = Trust { server: String::new(), known: None, own: Box::new(move || Some(first)), tell: |_| () };
+    let trust = Trust {
+        server: String::new(),
+        known: None,
+        own: Box::new(move || Some(first)),
+        first_contact: FirstContact::Refuse,
+    };
     let config = Arc::new(configure(&Arc::new(trust), None).unwrap());
     let mut connection = ClientConnection::new(config, "node.example".try_into().unwrap()).unwrap();
     assert!(connection.complete_io(&mut TcpStream::connect(node.file.rpc).unwrap()).is_ok());

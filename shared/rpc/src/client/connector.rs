@@ -8,7 +8,8 @@ use std::sync::Arc;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
 use tally_tls::certificate::CertificateError;
-use tally_tls::client::{Trust, configure, explain, is_distrust};
+use tally_tls::client::{Trust, configure, explain, is_distrust, unknown_server};
+use tally_tls::first_contact::UnknownServer;
 use ureq::Error;
 use ureq::http::Uri;
 use ureq::unversioned::transport::{
@@ -27,8 +28,12 @@ pub(super) struct TlsConnector {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
     /// The server's certificate is not good.
-    #[error("{0}")]
-    Distrust(String),
+    #[error("{reason}")]
+    Distrust {
+        reason: String,
+        /// The server, if the user can still vouch for it.
+        unknown: Option<UnknownServer>,
+    },
     /// The user's certificate cannot be used.
     #[error(transparent)]
     OwnCertificate(CertificateError),
@@ -68,7 +73,9 @@ impl<In: Transport> Connector<In> for TlsConnector {
 fn handshake_error(error: std::io::Error) -> Error {
     match error.downcast::<Error>() {
         Ok(of_socket) => of_socket,
-        Err(error) if is_distrust(&error) => Failure::Distrust(explain(&error)).into(),
+        Err(error) if is_distrust(&error) => {
+            Failure::Distrust { reason: explain(&error), unknown: unknown_server(&error) }.into()
+        }
         Err(error) => Failure::Other(explain(&error)).into(),
     }
 }

@@ -4,7 +4,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use super::{Claims, FindError, TokenError, TokenKey, explain, find, parse_time};
 
 fn claims(rights: &str) -> Claims {
-    Claims { user: "class".to_owned(), rights: rights.parse().expect("rights"), end: 1_000 }
+    Claims { user: "class".to_owned(), rights: rights.parse().expect("rights"), end: 1_000, fingerprint: None }
 }
 
 #[test]

@@ -9,6 +9,7 @@ use axum::extract::Request;
 use axum::routing::{get, post};
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::{Trust, configure};
+use tally_tls::first_contact::FirstContact;
 use tally_tls::server::ServerCertificate;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -216,7 +217,7 @@ async fn encrypted(places: usize, header_limit: Duration) -> (Server, SocketAddr
     let fingerprint = certificate.fingerprint();
     let (server, address) = server(places, header_limit).await;
     let own = Box::new(move || Some(fingerprint));
-    let trust = Trust { server: address.to_string(), known: None, own, tell: |_| () };
+    let trust = Trust { server: address.to_string(), known: None, own, first_contact: FirstContact::Refuse };
     (server.encrypted(Some(Encryption { certificate, asks_clients: true })), address, Arc::new(trust))
 }
 

@@ -212,7 +212,7 @@ fn a_visitors_events_end_with_the_token() {
     let fixture = fixture_that("", true);
     tally_net::web::share_key(&fixture.layout, 0).expect("a key");
     let key = TokenKey::read(&fixture.layout.token_key()).expect("a key");
-    let claims = Claims { user: "class".to_owned(), rights: Rights::pages(), end: u32::MAX };
+    let claims = Claims { user: "class".to_owned(), rights: Rights::pages(), end: u32::MAX, fingerprint: None };
     let cookie = format!("cookie: {}={}\r\n", key.cookie_name(), key.sign(&claims).expect("a token"));
     let head =
         format!("GET /api/events HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n{cookie}", fixture.server.address());

@@ -11,6 +11,7 @@ use futures_util::{SinkExt, StreamExt};
 use tally_class_core::frames::{MAX_TEXT_BYTES, Notice, Relayed};
 use tally_process::lines;
 use tally_tls::client::{Trust, configure, explain};
+use tally_tls::first_contact::FirstContact;
 use tally_tls::known::KnownServers;
 use tally_ui::model::ClassWarning;
 use tally_web::site::{SiteUrl, SiteUrlError};
@@ -63,7 +64,8 @@ async fn connect(relay: &SiteUrl) -> io::Result<Box<dyn Stream>> {
     if !relay.is_encrypted() {
         return Ok(Box::new(stream));
     }
-    let trust = Trust { server, known: KnownServers::of_user(), own: Box::new(|| None), tell: lines::say };
+    let first_contact = FirstContact::Remember(lines::say);
+    let trust = Trust { server, known: KnownServers::of_user(), own: Box::new(|| None), first_contact };
     let config = configure(&Arc::new(trust), None).map_err(io::Error::other)?;
     let name = ServerName::try_from(relay.host_in_certificate().to_owned()).map_err(io::Error::other)?;
     Ok(Box::new(TlsConnector::from(Arc::new(config)).connect(name, stream).await?))

@@ -20,6 +20,7 @@ use tally_system::require;
 use tally_testing::node::{DEADLINE, Place, TestNode, cookie, wait_for};
 use tally_tls::certificate::CertificateFiles;
 use tally_tls::client::{Trust, configure};
+use tally_tls::first_contact::FirstContact;
 use tally_tls::known::KnownServers;
 use tungstenite::client::IntoClientRequest;
 use tungstenite::{Message, WebSocket};
@@ -146,7 +147,8 @@ fn run(program: &str, directory: &Path, port: u16, example: &str) -> Child {
 impl Proxy {
     fn connect(&self) -> StreamOwned<ClientConnection, TcpStream> {
         let known = Some(self.known.clone());
-        let trust = Trust { server: format!("{NAME}:{}", self.port), known, own: Box::new(|| None), tell: |_| () };
+        let first_contact = FirstContact::Remember(|_| ());
+        let trust = Trust { server: format!("{NAME}:{}", self.port), known, own: Box::new(|| None), first_contact };
         let config = Arc::new(configure(&Arc::new(trust), None).unwrap());
         let stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();

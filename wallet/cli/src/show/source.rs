@@ -7,8 +7,7 @@ use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet};
 use tally_present::clocks::{Clocks, MachineTime};
 use tally_present::owners::Owners;
 use tally_primitives::params::Params;
-use tally_process::lines;
-use tally_rpc::client::{Client, Timeouts};
+use tally_rpc::client::{Client, Timeouts, ask_at_terminal};
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_library::files::network;
 
@@ -174,7 +173,7 @@ impl Source {
     fn other(args: &SourceArgs, params: &Params) -> Result<Source> {
         let endpoint = typed_endpoint(&args.as_global(), params).map_err(ProgramError::from)?;
 
-        let node = endpoint.client(Timeouts::default()).telling(lines::say);
+        let node = endpoint.client(Timeouts::default()).asking(ask_at_terminal);
         Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })
     }
 }

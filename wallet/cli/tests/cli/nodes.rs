@@ -4,13 +4,16 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 
+use tally_primitives::params::Params;
 use tally_rpc::error::{IN_WARMUP, RpcError};
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
+use tally_testing::node::Place;
 use tally_testing::port::ClosedPort;
 
 use super::node::MockNode;
 use super::run::Home;
+use crate::contracts::terminal::Terminal;
 
 #[test]
 fn the_next_node_answers_if_one_fails() {
@@ -122,7 +125,7 @@ fn the_own_cookie_goes_to_no_other_node() {
 fn the_reason_against_a_token_is_shown() {
     let (home, node) = (Home::new(), MockNode::start("token"));
     home.create("w", &node);
-    let claims = Claims { user: "class".to_owned(), rights: Rights::all(), end: 0 };
+    let claims = Claims { user: "class".to_owned(), rights: Rights::all(), end: 0, fingerprint: None };
     let token = TokenKey::new([7; 64]).sign(&claims).unwrap();
     fs::write(home.path("token"), &token).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -165,6 +168,36 @@ fn something_else_than_a_node_is_skipped() {
         }
     });
     home.run(&["--wallet", "w", "--rpc", &url, "--cookie", "cookie", "balance"]).fails_with(5, "makes no sense");
+}
+
+#[test]
+fn only_a_terminal_accepts_an_unknown_certificate() {
+    let home = Home::new();
+    let place = Place::new(&Params::devnet());
+    let node = place.start("node", &["--tls"]);
+    let url = node.file.rpc_url();
+    let line = format!("{} {}\n", node.file.rpc, node.file.certificate.unwrap());
+    let known = home.path(".tallystick/known-servers");
+
+    // A copy of the cookie has no node.json beside it, which would vouch for the node.
+    fs::copy(node.data_dir.join(".cookie"), home.path("cookie")).unwrap();
+    home.run(&["--wallet", "w", "create", "--network", "devnet", "--no-passphrase", "--json"]).json();
+    let balance = ["--wallet", "w", "--rpc", &url, "--cookie", "cookie", "balance"];
+
+    let refused = home.run(&balance);
+    assert_eq!(refused.code, 4, "{refused:?}");
+    assert!(refused.stderr.contains(&line), "{refused:?}");
+
+    let mut terminal = Terminal::start(&home.command(&balance));
+    terminal.answer("[y/N]", "n");
+    terminal.finish_with(4);
+    assert!(!known.exists());
+
+    let mut terminal = Terminal::start(&home.command(&balance));
+    terminal.answer("[y/N]", "yes");
+    terminal.finish();
+    assert_eq!(fs::read_to_string(&known).unwrap(), line);
+    assert_eq!(home.run(&balance).code, 0);
 }
 
 #[test]

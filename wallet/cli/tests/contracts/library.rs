@@ -42,7 +42,7 @@ fn open(network: &Network, person: &Person) -> OnlineWallet {
     let events = EventSink::new(drop);
 
     let endpoint = Endpoint { url, auth: Auth::CookieFile(cookie.into()), cookie_scope: CookieScope::Anywhere };
-    let nodes = Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], &params, events.clone(), |_| ())));
+    let nodes = Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], &params, events.clone(), |_| false)));
     let file = Closed::read(&person.file).unwrap().open(None).unwrap();
     OnlineWallet { wallet: Wallet::new(file, params, events, Default::default()).unwrap(), nodes }
 }

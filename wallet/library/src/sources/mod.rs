@@ -21,7 +21,7 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{MAX_ENCODED_SIZE, OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_process::threads;
-use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
+use tally_rpc::client::{AskUser, Auth, Client, ClientError, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{IN_WARMUP, INTERNAL_ERROR, INVALID_ADDRESS_OR_KEY, RpcError, VERIFY_ALREADY_IN_CHAIN};
 use tally_rpc::transaction::TransactionInfo;
@@ -47,9 +47,13 @@ pub enum NodesError {
         /// Whether a node runs all the same: it is starting or slow, or its answer makes no sense.
         is_running: bool,
     },
-    /// Nodes answer, but none accepts our cookie or password.
+    /// Nodes answer, but each refuses our credentials, or must not get them.
     #[error("{}", reasons.join("; "))]
-    Unauthorized { reasons: Vec<String> },
+    Unauthorized {
+        reasons: Vec<String>,
+        /// Whether nobody vouches for the certificate of one of them.
+        is_untrusted: bool,
+    },
     #[error("the node at {url} refused: {source}")]
     Refused { url: String, source: RpcError },
     /// After this, nobody can say whether the transaction is on its way.
@@ -322,10 +326,13 @@ struct Node {
     is_checked: bool,
     /// Whether its last failure was that of a running node.
     is_running: bool,
+    /// Whether its last failure was its certificate.
+    is_untrusted: bool,
 }
 
 impl Node {
     fn note_failure(&mut self, error: &ClientError) {
+        self.is_untrusted = matches!(error, ClientError::Untrusted { .. });
         self.is_running = match error {
             ClientError::Rpc(_) => true,
             ClientError::BadAnswer { .. } | ClientError::Timeout { .. } => self.is_checked,
@@ -343,12 +350,11 @@ fn is_answer_lost(error: &ClientError) -> bool {
 }
 
 impl RpcNodes {
-    /// Connects to nobody yet. The TLS client calls `on_new_certificate` with a message when it trusts a certificate
-    /// for the first time. It accepts only a plain function, so that message cannot go to `events`.
-    pub fn new(endpoints: Vec<Endpoint>, params: &Params, events: EventSink, on_new_certificate: fn(&str)) -> RpcNodes {
+    /// Connects to nobody yet. `ask` decides about a node whose certificate nobody else vouches for.
+    pub fn new(endpoints: Vec<Endpoint>, params: &Params, events: EventSink, ask: AskUser) -> RpcNodes {
         let node = |endpoint: Endpoint| {
-            let client = endpoint.client(Timeouts::default()).telling(on_new_certificate);
-            Node { endpoint, client, is_checked: false, is_running: false }
+            let client = endpoint.client(Timeouts::default()).asking(ask);
+            Node { endpoint, client, is_checked: false, is_running: false, is_untrusted: false }
         };
         RpcNodes {
             nodes: endpoints.into_iter().map(node).collect(),
@@ -366,7 +372,7 @@ impl RpcNodes {
     /// The node of a local testnet that the owner has named for one command. It may be on the other side of a split.
     /// So a sync only observes it: the wallet sends it nothing unasked, and does not remember its chain.
     pub fn pinned(endpoint: Endpoint, params: &Params, events: EventSink) -> RpcNodes {
-        RpcNodes { is_pinned: true, ..RpcNodes::new(vec![endpoint], params, events, |_| ()) }
+        RpcNodes { is_pinned: true, ..RpcNodes::new(vec![endpoint], params, events, |_| false) }
     }
 
     /// Runs `work` with a single node. If that fails, everything begins again with the next one: two nodes may have different mempools, and half an answer
@@ -386,7 +392,7 @@ impl RpcNodes {
                     is_any_unreachable = true;
                     reasons.extend(more);
                 }
-                Err(NodesError::Unauthorized { reasons: more }) => reasons.extend(more),
+                Err(NodesError::Unauthorized { reasons: more, .. }) => reasons.extend(more),
                 result => return result,
             }
             self.current = (self.current + 1) % self.nodes.len();
@@ -462,7 +468,8 @@ impl RpcNodes {
                 }
                 Err(error) => {
                     self.nodes[index].note_failure(&error);
-                    is_any_unreachable |= !matches!(error, ClientError::Unauthorized { .. });
+                    is_any_unreachable |=
+                        !matches!(error, ClientError::Unauthorized { .. } | ClientError::Untrusted { .. });
                     reasons.push(error.to_string());
                 }
             }
@@ -481,9 +488,10 @@ impl RpcNodes {
         }
 
         let is_running = self.nodes.iter().any(|node| node.is_running);
+        let is_untrusted = self.nodes.iter().any(|node| node.is_untrusted);
         match is_any_unreachable {
             true => NodesError::Unreachable { reasons, testnet: None, is_running },
-            false => NodesError::Unauthorized { reasons },
+            false => NodesError::Unauthorized { reasons, is_untrusted },
         }
     }
 

@@ -46,7 +46,7 @@ pub fn find_node_with(testnet: &LocalTestnet, params: &Params, events: &EventSin
 fn connect(local: LocalNode, params: &Params, events: &EventSink) -> Nodes {
     let endpoint =
         Endpoint { url: local.rpc, auth: Auth::CookieFile(local.cookie), cookie_scope: CookieScope::Anywhere };
-    Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], params, events.clone(), |_| ())))
+    Nodes::Rpc(Box::new(RpcNodes::new(vec![endpoint], params, events.clone(), |_| false)))
 }
 
 /// Returns whether the node knows all that it has had: it lacks no history, and has loaded its mempool.

@@ -133,7 +133,7 @@ pub struct Settings {
     #[arg(long, value_name = "LINE", env = "TALLY_RPC_AUTH", hide_env_values = true, value_delimiter = ',', value_parser = item)]
     pub rpc_auth: Vec<String>,
     /// Use TLS for RPC and the explorer (https://), with a certificate that the node makes in its data directory;
-    /// clients remember it
+    /// new tokens carry its fingerprint
     #[arg(long, value_name = "BOOL", env = "TALLY_TLS", num_args = 0..=1, default_missing_value = "true")]
     pub tls: Option<bool>,
     /// Use TLS with the certificate in this PEM file; when the file is renewed, the node reads it again

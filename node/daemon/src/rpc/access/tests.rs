@@ -121,7 +121,7 @@ fn a_new_key_ends_tokens() {
     let path = directory.path().join("token.key");
     let guard = Guard::new("me:secret", AllowedHosts::default()).with_others(Vec::new(), path.clone());
     let key = TokenKey::new([7; 64]);
-    let claims = |end| Claims { user: "class".to_owned(), rights: "read".parse().unwrap(), end };
+    let claims = |end| Claims { user: "class".to_owned(), rights: "read".parse().unwrap(), end, fingerprint: None };
     let token = |end| format!("Bearer {}", key.sign(&claims(end)).unwrap());
     let good = token(clock::unix_seconds() + 1_000);
     assert_eq!(log_in(&guard, &good).unwrap_err(), Refusal::Token(TokenError::Foreign));
