@@ -7,6 +7,7 @@ use tally_local::testnet::FindError;
 use tally_primitives::address::AddressError;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::FORBIDDEN;
+use tally_rpc::url::MissingScheme;
 
 #[derive(Debug, thiserror::Error)]
 pub enum MinerError {
@@ -28,6 +29,8 @@ pub enum MinerError {
     AddressRefused { url: String, address: String, reason: String },
     #[error("{url:?} is not the URL of a node: {reason}")]
     BadUrl { url: String, reason: String },
+    #[error(transparent)]
+    Scheme(#[from] MissingScheme),
     #[error("{server:?} is not the address of a Stratum server: {reason}")]
     BadServer { server: String, reason: String },
     #[error("cannot reach {server}: {reason}")]
@@ -67,6 +70,7 @@ impl MinerError {
             | MinerError::BadAddress(_)
             | MinerError::AddressRefused { .. }
             | MinerError::BadUrl { .. }
+            | MinerError::Scheme(_)
             | MinerError::BadServer { .. }
             | MinerError::CookieCount { .. }
             | MinerError::BadHeader { .. }

@@ -24,7 +24,7 @@ use tally_rpc::client::{Auth, Client, ClientError, ask_at_terminal};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::error::{FORBIDDEN, IN_WARMUP};
 use tally_rpc::mining::BlockTemplate;
-use tally_rpc::url::parse_rpc_url;
+use tally_rpc::url::{MissingScheme, lacks_scheme, parse_rpc_url};
 
 use crate::error::MinerError;
 use crate::source::{Event, Offer, Purpose, RETURN_PAUSE, SourceEvents, Submission, WorkSource, random, spawn};
@@ -482,7 +482,13 @@ pub(crate) fn complete_url(text: &str, usual_port: Option<u16>) -> Result<String
     // For the miner, `http://HOST` without a port and a path means the node's usual port.
     let short = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
     let url = parse_rpc_url(if short.contains('/') { text } else { short }, usual_port);
-    url.map_err(|error| MinerError::BadUrl { url: text.to_owned(), reason: error.to_string() })
+    let url = url.map_err(|error| MinerError::BadUrl { url: text.to_owned(), reason: error.to_string() })?;
+
+    if lacks_scheme(text) {
+        // Without a usual port, the text has its own.
+        return Err(MissingScheme::new(text, usual_port.unwrap_or_default()).into());
+    }
+    Ok(url)
 }
 
 /// The first pause between attempts.

@@ -33,8 +33,8 @@
 //! | [`network`] | results about peers |
 //! | [`address`] | results about addresses, which wallets ask for |
 //! | [`events`] | chain events, and how to subscribe to them |
-//! | `url` | the URL of a node, as people write it (feature `client`) |
 //! | `cookie_scope` | which servers get a node's cookie (feature `client`) |
+//! | `url` | the URL of a node, as people write it (feature `client`) |
 //! | `client` | the blocking client (feature `client`) |
 //! | `testing` | blocks that tests mine themselves (feature `testing`) |
 

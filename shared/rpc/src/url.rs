@@ -1,6 +1,9 @@
 //! The URL of a node's RPC, as people write it.
 
 use tally_process::server::{ServerAddress, ServerAddressError};
+use ureq::http::Uri;
+
+use crate::cookie_scope::is_this_machine;
 
 /// Why a text is not the address of a node's RPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,6 +42,43 @@ pub fn rpc_url(text: &str, usual_port: u16) -> String {
     let text = text.trim();
     let port_alone = text.strip_prefix(':').filter(|port| port.parse::<u16>().is_ok());
     parse_rpc_url(port_alone.unwrap_or(text), Some(usual_port)).unwrap_or_else(|_| text.to_owned())
+}
+
+/// Whether a text is the address of another machine without a scheme. A program refuses it if the user has typed it:
+/// nobody has chosen to send the credentials in plain HTTP. In stored settings, it still means `http://`.
+pub fn lacks_scheme(text: &str) -> bool {
+    // The port makes no difference here.
+    let url = with_scheme(text, 1);
+    !text.contains("://") && url.parse::<Uri>().is_ok() && !is_this_machine(&url)
+}
+
+/// The URL that a client would call for this text.
+fn with_scheme(text: &str, usual_port: u16) -> String {
+    let url = rpc_url(text, usual_port);
+    if url.contains("://") { url } else { format!("http://{url}") }
+}
+
+/// The error about a typed address that [`lacks_scheme`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{typed} is another machine, so its address must begin with https:// or http://")]
+pub struct MissingScheme {
+    typed: String,
+    /// With the port: `http://HOST` alone would mean port 80.
+    plain_url: String,
+}
+
+impl MissingScheme {
+    /// The error about `text`, on a network whose nodes usually have this port.
+    pub fn new(text: &str, usual_port: u16) -> MissingScheme {
+        MissingScheme { typed: text.trim().to_owned(), plain_url: with_scheme(text, usual_port) }
+    }
+
+    /// Both ways to write the address.
+    pub fn hint(&self) -> String {
+        let plain = &self.plain_url;
+        let encrypted = plain.replacen("http", "https", 1);
+        format!("write {encrypted} if the node uses TLS, or {plain} to send your credentials unencrypted")
+    }
 }
 
 #[cfg(test)]

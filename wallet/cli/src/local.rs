@@ -98,6 +98,7 @@ pub fn hint(error: &ProgramError, words: &[OsString]) -> Option<String> {
             Some(format!("if you trust this wallet and its settings, give its path: `{command}`"))
         }
         ProgramError::Context(ContextError::Node(error)) => error.hint(),
+        ProgramError::Context(ContextError::Scheme(missing)) => Some(missing.hint()),
         ProgramError::Wallet(WalletError::File(FileError::Missing { path })) => for_missing_wallet(path),
         ProgramError::Wallet(WalletError::Policy(PolicyUseError::Unknown { .. })) => for_payer(words),
         ProgramError::UnknownName { name, testnet: Some(testnet), .. } => Some(for_new_person(testnet, name)),

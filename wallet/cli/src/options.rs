@@ -22,8 +22,8 @@ pub struct Global {
     /// that it lacks
     #[arg(long, global = true, value_name = "NODE")]
     pub node: Option<String>,
-    /// Node to ask, as URL, host or port; if repeated, the first that answers is used [default: those in the wallet's
-    /// settings (FILE.toml), else this machine's]
+    /// Node to ask, as URL, or as port on this machine; if repeated, the first that answers is used [default: those in
+    /// the wallet's settings (FILE.toml), else this machine's]
     #[arg(long, global = true, value_name = "URL")]
     pub rpc: Vec<String>,
     /// Cookie file of the node: one for all --rpc, or one for each in the same order [default: as in the wallet's

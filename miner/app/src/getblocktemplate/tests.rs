@@ -33,7 +33,7 @@ fn urls_may_be_short_and_of_any_host() {
         "https://a:1",
         "localhost:1",
         "[::1]:65535",
-        "node-1.example:80",
+        "http://node-1.example:80",
     ] {
         assert!(nodes(&[url], 0).is_ok(), "{url}");
     }
@@ -43,8 +43,13 @@ fn urls_may_be_short_and_of_any_host() {
 }
 
 #[test]
-fn a_bare_host_or_port_is_enough() {
-    let urls = ["9741", "node.example", "http://[::1]/"].map(str::to_owned);
+fn another_machine_needs_a_scheme() {
+    assert!(matches!(nodes(&["localhost:1", "node.example:80"], 1), Err(MinerError::Scheme(_))));
+}
+
+#[test]
+fn a_host_or_a_port_is_enough() {
+    let urls = ["9741", "http://node.example", "http://[::1]/"].map(str::to_owned);
     let nodes = Nodes::new(&urls, Some(29741), &[], CookieScope::OwnNode).unwrap();
     let found = urls_of(&nodes);
     assert_eq!(found, ["http://127.0.0.1:9741", "http://node.example:29741", "http://[::1]:29741"]);
@@ -59,7 +64,7 @@ fn a_url_of_a_proxy_stays_whole() {
 
 #[test]
 fn cookies_are_for_all_or_for_each() {
-    let urls = ["a:1", "b:2", "c:3"];
+    let urls = ["http://a:1", "http://b:2", "http://c:3"];
     for fits in [0, 1, 3] {
         assert!(nodes(&urls, fits).is_ok());
     }
@@ -70,7 +75,7 @@ fn cookies_are_for_all_or_for_each() {
 
 #[test]
 fn a_pause_follows_the_last_node() {
-    let nodes = nodes(&["a:1", "b:2", "c:3"], 0).unwrap();
+    let nodes = nodes(&["http://a:1", "http://b:2", "http://c:3"], 0).unwrap();
     assert_eq!(nodes.current().1.url(), "http://a:1");
     assert!(!nodes.move_on(0));
     // Another thread saw the same failure. That must not skip the second node.
@@ -83,7 +88,7 @@ fn a_pause_follows_the_last_node() {
 
 #[test]
 fn one_node_is_tried_again_after_a_pause() {
-    let nodes = nodes(&["a:1"], 0).unwrap();
+    let nodes = nodes(&["http://a:1"], 0).unwrap();
     assert!(nodes.move_on(0));
     assert_eq!((nodes.current().0, nodes.count()), (0, 1));
 }

@@ -62,7 +62,7 @@ Examples:
   miner run --network local --address bob
   miner run --network devnet --address dtally1…
   miner run --rpc 127.0.0.1:29741 --cookie chain/.cookie --address dtally1…
-  miner run --rpc 10.0.0.1:9741 --rpc 10.0.0.2:9741 --rpc-user me --address tally1…
+  miner run --rpc https://10.0.0.1:9741 --rpc https://10.0.0.2:9741 --rpc-user me --address tally1…
   miner run --stratum 127.0.0.1:9743 --user tally1…
   MINER_STRATUM_PASSWORD=secret miner run --stratum stratum+tcp://pool.example:3333 --user me.desk --threads 2
 
@@ -86,7 +86,7 @@ pub struct RunArgs {
     /// nodes of the local testnet
     #[arg(long, value_name = "NAME|FILE", requires = "address", conflicts_with = "stratum")]
     pub network: Option<String>,
-    /// URL of a node's RPC; its host or port is enough. May be repeated
+    /// URL of a node's RPC; on this machine, its port is enough. May be repeated
     #[arg(long, conflicts_with = "stratum", requires = "address", value_name = "URL")]
     pub rpc: Vec<String>,
     /// Address of a pool's or node's Stratum server, instead of --rpc [default port: 3333]. May be repeated

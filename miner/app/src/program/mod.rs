@@ -42,8 +42,11 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             // A named file that is missing is wrong usage.
             let lacks_file = matches!(error, MinerError::Node(_)) && credentials.iter().any(Auth::lacks_file);
             let code = if lacks_file { 2 } else { error.exit_code() };
+            let hint = match &error {
+                MinerError::Scheme(missing) => Some(missing.hint()),
+                _ => local::hint(&error),
+            };
             // If the terminal is paused (Ctrl-S), the program must still end.
-            let hint = local::hint(&error);
             write_within(LAST_WORDS, move || lines::failure(&error.to_string(), hint.as_deref().or(error.hint())));
             ExitCode::from(code)
         }

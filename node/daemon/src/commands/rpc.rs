@@ -19,7 +19,7 @@ use tally_rpc::client::{Auth, Client, ClientError, Timeouts, ask_at_terminal};
 use tally_rpc::cookie_scope::CookieScope;
 use tally_rpc::network::Route;
 use tally_rpc::node_file::NodeFile;
-use tally_rpc::url::rpc_url;
+use tally_rpc::url::{MissingScheme, lacks_scheme, rpc_url};
 
 use super::config::settings::LocationArgs;
 use super::config::{Location, default_data_dir};
@@ -31,7 +31,7 @@ use crate::machine::{CommandError, Result, exit_code};
 pub struct NodeArgs {
     #[command(flatten)]
     pub location: LocationArgs,
-    /// Address of the node's RPC server: a URL, a host or a port [default: the one in DATA_DIR/node.json]
+    /// URL of the node's RPC server; on this machine, its port is enough [default: the one in DATA_DIR/node.json]
     #[arg(long, value_name = "URL", env = "TALLY_RPC")]
     pub url: Option<String>,
     /// User name, if the node has one instead of a cookie
@@ -168,6 +168,10 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
         refuse_stopped_testnet(location.data_dir())?;
     }
     let url = match (&args.url, &file) {
+        (Some(url), _) if lacks_scheme(url) => {
+            let missing = MissingScheme::new(url, location.params.rpc_port);
+            return Err(CommandError::usage(&missing).with_hint(missing.hint()));
+        }
         (Some(url), _) => rpc_url(url, location.params.rpc_port),
         (None, Some(file)) => file.rpc_url(),
         (None, None) => format!("127.0.0.1:{}", own.port),

@@ -13,6 +13,7 @@ use tally_rpc::auth;
 use tally_rpc::client::{Auth, Client, ClientError};
 use tally_rpc::error::{FORBIDDEN, METHOD_NOT_FOUND};
 use tally_testing::node::{Place, TestNode, program, run, stderr};
+use tally_testing::port::ClosedPort;
 use tally_testing::unix::in_new_session;
 use tungstenite::protocol::frame::coding::CloseCode;
 
@@ -196,6 +197,17 @@ fn commands_keep_the_cookie_from_other_servers() {
 
     let sent = stderr(&ask(&other, &["--data-dir", own.data_dir.to_str().unwrap()]));
     assert!(sent.contains("is not this node's"), "{sent}");
+}
+
+#[test]
+fn another_machine_needs_a_scheme() {
+    let place = Place::new(&params());
+    let closed = ClosedPort::hold();
+    let address = format!("127.0.0.2:{}", closed.address.port());
+
+    let refused = place.offline("peers", "node", &["--url", &address]);
+    assert_eq!(refused.status.code(), Some(2), "{refused:?}");
+    assert!(stderr(&refused).contains(&format!("hint: write https://{address} ")), "{refused:?}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-use super::rpc_url;
+use super::{MissingScheme, lacks_scheme, rpc_url};
 
 #[test]
 fn a_whole_url_stays_as_it_is() {
@@ -15,6 +15,23 @@ fn a_whole_url_stays_as_it_is() {
     ] {
         assert_eq!(rpc_url(text, 19741), expected);
     }
+}
+
+#[test]
+fn only_another_machine_needs_a_scheme() {
+    for text in ["node.example", " 192.0.2.7:1 ", "127.0.0.2:1", "2001:db8::7", "node.example/rpc/", "localhost:1@a"] {
+        assert!(lacks_scheme(text), "{text}");
+    }
+    for text in ["9741", ":9741", "LocalHost", "127.0.0.1:1/rpc/", "::1", "http://a", "https://a:1", "non sense", ""] {
+        assert!(!lacks_scheme(text), "{text}");
+    }
+}
+
+#[test]
+fn both_spellings_keep_the_usual_port() {
+    let hint = MissingScheme::new("cellar", 19741).hint();
+    assert!(hint.contains(" https://cellar:19741 "), "{hint}");
+    assert!(hint.contains(" http://cellar:19741 "), "{hint}");
 }
 
 #[cfg(unix)]

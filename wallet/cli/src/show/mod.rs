@@ -32,6 +32,7 @@ use tally_process::wrap;
 use tally_rpc::client::ClientError;
 use tally_rpc::error::{INVALID_ADDRESS_OR_KEY, INVALID_PARAMETER, METHOD_NOT_FOUND};
 use tally_rpc::query::{Kind, Query, as_id};
+use tally_rpc::url::MissingScheme;
 
 use super::context::typed_credentials;
 use super::kinds::{self, Kind as ErrorKind};
@@ -101,6 +102,8 @@ enum ShowError {
     NotFound(String),
     #[error(transparent)]
     NamedNode(NodeError),
+    #[error(transparent)]
+    Scheme(MissingScheme),
     #[error("transaction {txid} is not confirmed: {source}")]
     Wait { txid: Txid, source: WaitError },
     #[error("cannot print the result: {0}")]
@@ -266,7 +269,7 @@ impl From<NodeError> for ShowError {
 impl ShowError {
     fn kind(&self) -> ErrorKind {
         match self {
-            Self::Usage(_) | Self::NamedNode(NodeError::Unknown { .. }) => ErrorKind::Usage,
+            Self::Usage(_) | Self::Scheme(_) | Self::NamedNode(NodeError::Unknown { .. }) => ErrorKind::Usage,
             Self::NotFound(_) => ErrorKind::NotFound,
             Self::Output(_) => ErrorKind::Io,
             Self::Wait { source, .. } => kinds::of_wait(source),
@@ -294,6 +297,7 @@ impl ShowError {
                 "name another node with --network NAME, or with --rpc URL --cookie FILE"
             }
             Self::NamedNode(error) => return error.hint(),
+            Self::Scheme(missing) => return Some(missing.hint()),
             Self::Node(ClientError::Unauthorized { .. }) => "give --cookie, --rpc-user, --token-file or --certificate",
             Self::Node(ClientError::Rpc(error)) if error.code == METHOD_NOT_FOUND => {
                 "the node is older than this program: upgrade it, or use its explorer"

@@ -8,6 +8,7 @@ use tally_present::clocks::{Clocks, MachineTime};
 use tally_present::owners::Owners;
 use tally_primitives::params::Params;
 use tally_rpc::client::{Client, Timeouts, ask_at_terminal};
+use tally_rpc::url::{MissingScheme, lacks_scheme};
 use tally_wallet_core::policies::UnixTime;
 use tally_wallet_library::files::network;
 
@@ -28,7 +29,7 @@ pub struct SourceArgs {
     /// Ask this machine's node of mainnet, testnet, devnet or a network file [default: local, the local testnet]
     #[arg(long, value_name = "NAME|FILE")]
     network: Option<String>,
-    /// Ask this node, given as URL, host or port
+    /// Ask this node, given as URL, or as port on this machine
     #[arg(long, value_name = "URL")]
     rpc: Option<String>,
     /// Cookie file of that node
@@ -171,8 +172,11 @@ impl Source {
     }
 
     fn other(args: &SourceArgs, params: &Params) -> Result<Source> {
-        let endpoint = typed_endpoint(&args.as_global(), params).map_err(ProgramError::from)?;
+        if let Some(url) = args.rpc.as_deref().filter(|url| lacks_scheme(url)) {
+            return Err(ShowError::Scheme(MissingScheme::new(url, params.rpc_port)));
+        }
 
+        let endpoint = typed_endpoint(&args.as_global(), params).map_err(ProgramError::from)?;
         let node = endpoint.client(Timeouts::default()).asking(ask_at_terminal);
         Ok(Source { node, owners: Owners::default(), testnet: None, local: None, is_named: true })
     }

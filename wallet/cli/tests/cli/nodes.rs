@@ -201,6 +201,18 @@ fn only_a_terminal_accepts_an_unknown_certificate() {
 }
 
 #[test]
+fn an_address_without_a_scheme_is_not_stored() {
+    let home = Home::new();
+    let refused =
+        home.run(&["--wallet", "w", "create", "--network", "devnet", "--no-passphrase", "--rpc", "127.0.0.2"]);
+
+    refused.fails_with(2, "must begin with https:// or http://");
+    assert!(refused.stderr.contains(" https://127.0.0.2:29741 "), "{refused:?}");
+    assert!(!home.path("w").exists());
+    assert!(!home.path("w.toml").exists());
+}
+
+#[test]
 fn a_cookie_may_come_from_a_pipe() {
     let (home, node) = (Home::new(), MockNode::start("pipe"));
     home.create("w", &node);
