@@ -38,7 +38,7 @@ pub const TRUST_FILE: &str = "up.lock.trust";
 /// The settings that the network was made with.
 pub const SETTINGS_FILE: &str = "settings.json";
 /// In a node's directory; locked while that node runs.
-pub const NODE_LOCK_FILE: &str = ".lock";
+pub const NODE_LOCK_FILE: &str = tally_rpc::node_file::LOCK_FILE;
 
 /// Gives a starting node the seconds by which its testnet's date is ahead.
 pub const CLOCK_AHEAD_VARIABLE: &str = "TALLY_TESTNET_CLOCK_AHEAD";

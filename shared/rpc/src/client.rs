@@ -66,6 +66,16 @@ pub enum Auth {
         /// The password in plain text; without TLS it is sent like that.
         password: String,
     },
+    /// With the user name and the password of a node on this machine. They go only to that node, and only while it
+    /// runs: afterwards another program may have its port.
+    OwnPassword {
+        /// The node's data directory.
+        directory: PathBuf,
+        /// The name.
+        user: String,
+        /// The password in plain text.
+        password: String,
+    },
     /// With a token that expires.
     Token(String),
     /// With the token in a file. Whoever writes a new one there need not start the program again.
@@ -100,7 +110,7 @@ impl Auth {
         match self {
             Auth::CookieFile(path) => !path.ends_with(auth::COOKIE_FILE) && !path.exists(),
             Auth::TokenFile(path) | Auth::Certificate(path) => !path.exists(),
-            Auth::UserPass { .. } | Auth::Token(_) | Auth::None => false,
+            Auth::UserPass { .. } | Auth::OwnPassword { .. } | Auth::Token(_) | Auth::None => false,
         }
     }
 
@@ -109,7 +119,9 @@ impl Auth {
     pub fn of_node_in(directory: &Path, account: Option<(String, String)>) -> Auth {
         let cookie = directory.join(auth::COOKIE_FILE);
         match account {
-            Some((user, password)) if !cookie.exists() => Auth::UserPass { user, password },
+            Some((user, password)) if !cookie.exists() => {
+                Auth::OwnPassword { directory: directory.to_owned(), user, password }
+            }
             _ => Auth::CookieFile(cookie),
         }
     }
@@ -213,9 +225,10 @@ impl Client {
         if !url.contains("://") {
             url.insert_str(0, "http://");
         }
-        // A node's certificate is known to all who can read its cookie.
+        // A node's certificate is known to all who can read its data directory.
         let own_node = match &auth {
             Auth::CookieFile(path) => path.parent().map(Path::to_owned),
+            Auth::OwnPassword { directory, .. } => Some(directory.clone()),
             _ => None,
         };
         let client = Client {
@@ -368,7 +381,11 @@ impl Client {
         if [401, 403, 426, 429].contains(&status) {
             return Err(self.unauthorized(self.why_refused(status, &answer, fresh.is_some())));
         }
-        *known() = fresh;
+
+        // Each call must check again that the node runs.
+        if !matches!(self.auth, Auth::OwnPassword { .. }) {
+            *known() = fresh;
+        }
         Ok(answer)
     }
 
@@ -390,7 +407,7 @@ impl Client {
             Auth::CookieFile(path) if path.exists() => {
                 format!("{WANTS_CREDENTIALS}, and {} is only for the address in its node's {NODE_FILE}", path.display())
             }
-            Auth::UserPass { user, .. } => format!("wrong password for user {user:?}"),
+            Auth::UserPass { user, .. } | Auth::OwnPassword { user, .. } => format!("wrong password for user {user:?}"),
             Auth::Token(_) | Auth::TokenFile(_) => said("the token is not valid there"),
             Auth::Certificate(_) => said("the certificate is not known there"),
             Auth::CookieFile(_) | Auth::None => WANTS_CREDENTIALS.to_owned(),
@@ -472,7 +489,12 @@ impl Client {
                 Err(self.unauthorized("a certificate only proves who you are with TLS: use https://".to_owned()))
             }
             Auth::None | Auth::Certificate(_) => Ok(None),
-            Auth::UserPass { user, password } => Ok(Some(auth::basic(&format!("{user}:{password}")))),
+            Auth::OwnPassword { directory, .. } if !self.is_running_node(directory) => {
+                Err(self.unreachable(format!("the node in {} is not running there", directory.display())))
+            }
+            Auth::UserPass { user, password } | Auth::OwnPassword { user, password, .. } => {
+                Ok(Some(auth::basic(&format!("{user}:{password}"))))
+            }
             Auth::Token(token) => self.bearer(token),
             Auth::TokenFile(path) => match read_text(path) {
                 Ok(token) => self.bearer(&token),
@@ -480,6 +502,11 @@ impl Client {
             },
             Auth::CookieFile(path) => self.cookie_for_server(path),
         }
+    }
+
+    /// Whether the node with this data directory runs, and is the server of this client.
+    fn is_running_node(&self, directory: &Path) -> bool {
+        CookieScope::OwnNode.allows(&self.url, NodeFile::read_if_running(directory).as_ref())
     }
 
     /// `None` if the server must not get the cookie.

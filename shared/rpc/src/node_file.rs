@@ -13,6 +13,9 @@ use tally_primitives::parsing::text;
 /// The file's name in the data directory.
 pub const NODE_FILE: &str = "node.json";
 
+/// The file in the data directory that a node locks while it runs. It contains the process id.
+pub const LOCK_FILE: &str = ".lock";
+
 /// The content of `node.json`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeFile {
@@ -37,6 +40,18 @@ impl NodeFile {
     pub fn read(directory: &Path) -> Option<NodeFile> {
         let text = read(&directory.join(NODE_FILE)).ok()?;
         serde_json::from_slice(&text).ok()
+    }
+
+    /// Reads the file only if its node still runs. A killed node leaves the file behind, and the next node locks the
+    /// directory before it writes its own.
+    #[cfg(feature = "client")]
+    pub fn read_if_running(directory: &Path) -> Option<NodeFile> {
+        use tally_process::files::{MAX_SMALL_BYTES, is_held, read_text};
+
+        let lock = directory.join(LOCK_FILE);
+        let node = NodeFile::read(directory)?;
+        let holder = read_text(&lock, MAX_SMALL_BYTES).ok().and_then(|text| text.trim().parse::<u32>().ok());
+        (holder.is_none_or(|pid| pid == node.pid) && is_held(&lock)).then_some(node)
     }
 
     /// The URL of JSON-RPC.

@@ -10,8 +10,10 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tally_process::files::{FileLock, open_lock_file};
 use tally_rpc::client::{Auth, Client, ClientError, Timeouts};
 use tally_rpc::cookie_scope::CookieScope;
+use tally_rpc::node_file::LOCK_FILE;
 use tally_rpc::rights::Rights;
 use tally_rpc::token::{Claims, TokenKey};
 use tally_testing::port::ClosedPort;
@@ -185,6 +187,31 @@ fn the_cookie_of_a_starting_node_goes_nowhere() {
 
     let error = client_of_own_node(dir.path(), &url).block_count().expect_err("no address");
     assert!(matches!(error, ClientError::Unreachable { .. }), "{error}");
+}
+
+#[test]
+fn only_the_running_node_gets_its_password() {
+    let (url, seen) = serve(|seen| result(seen, json!(7)));
+    let dir = tempfile::tempdir().expect("a directory");
+    let client = Client::new(&*url, Auth::of_node_in(dir.path(), Some(("me".to_owned(), "secret".to_owned()))));
+    let is_withheld = || matches!(client.block_count(), Err(ClientError::Unreachable { .. }));
+    assert!(is_withheld(), "the node has stopped");
+
+    start_node_in(dir.path(), &url, "");
+    assert!(is_withheld(), "the node was killed");
+
+    let lock_file = dir.path().join(LOCK_FILE);
+    let lock = FileLock::acquire(|| open_lock_file(&lock_file), Duration::ZERO).expect("locked");
+    assert!(is_withheld(), "another process has locked the directory");
+
+    // The process id in `node.json`.
+    fs::write(&lock_file, "1\n").expect("written");
+    assert!(client.block_count().is_ok());
+    assert_eq!(seen.recv().expect("a request").authorization, "Basic bWU6c2VjcmV0");
+
+    drop(lock);
+    assert!(is_withheld(), "the node has ended since the last call");
+    assert_eq!(seen.try_iter().count(), 0);
 }
 
 #[test]

@@ -544,7 +544,7 @@ fn user_password(auth: &Auth) -> Result<String, Over> {
             Ok(String::from_utf8(cookie)?.trim_end().to_owned())
         }
         Auth::UserPass { user, password } => Ok(format!("{user}:{password}")),
-        Auth::None | Auth::Token(_) | Auth::TokenFile(_) | Auth::Certificate(_) => Err(Over),
+        Auth::None | Auth::OwnPassword { .. } | Auth::Token(_) | Auth::TokenFile(_) | Auth::Certificate(_) => Err(Over),
     }
 }
 

@@ -98,6 +98,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         .unwrap_or_else(|error| arguments::exit(&name_variable(error, &arguments)));
     if let Some(Command::Rpc(RpcArgs { node, .. }) | Command::Peers(node)) = &mut cli.command {
         node.has_typed_data_dir = is_typed("--data-dir", &arguments);
+        node.has_typed_password = is_typed("--password", &arguments);
     }
 
     match execute(cli) {

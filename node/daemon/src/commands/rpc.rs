@@ -1,5 +1,6 @@
 //! `node rpc` and `node peers`: one call to a running node.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use tally_local::testnet::{self, FindError, LocalNode, LocalTestnet, elsewhere};
 use tally_present::human::ShortId;
 use tally_primitives::params::Params;
 use tally_primitives::parsing::printable;
-use tally_process::files::{MAX_SMALL_BYTES, is_held, read_text};
+use tally_process::files::is_held;
 use tally_process::lines;
 use tally_process::shell;
 use tally_process::table::Table;
@@ -49,6 +50,9 @@ pub struct NodeArgs {
     /// Whether `--data-dir` is on the command line. `TALLY_DATA_DIR` says nothing about the server of one command.
     #[arg(skip)]
     pub has_typed_data_dir: bool,
+    /// Whether `--password` is on the command line. `TALLY_RPC_PASSWORD` is also a setting of the node.
+    #[arg(skip)]
+    pub has_typed_password: bool,
 }
 
 #[derive(Debug, Args)]
@@ -179,6 +183,9 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
     // This node's password must not go to another one.
     let account = own.account.filter(|_| args.url.is_none());
     let auth = match (args.user.clone(), args.password.clone()) {
+        (Some(user), Some(password)) if is_password_of_own_node(args, location.data_dir()) => {
+            Auth::OwnPassword { directory: location.data_dir().to_owned(), user, password }
+        }
         (Some(user), Some(password)) => Auth::UserPass { user, password },
         (None, None) => Auth::given(args.token_file.clone(), args.certificate.clone())
             .unwrap_or_else(|| Auth::of_node_in(location.data_dir(), account)),
@@ -195,12 +202,15 @@ fn client_for(args: &NodeArgs) -> Result<NodeClient> {
     Ok(NodeClient { client, data_dir: args.url.is_none().then(|| location.data_dir().to_owned()), lacks_file })
 }
 
-/// A node locks its directory first, and writes its file when it is ready. Until then, the file may be a killed node's.
+/// Whether the password comes from the environment, and is meant for a node that has run in this directory. If the user
+/// cannot open its lock file, the node is somebody else's, and nothing shows whether it runs.
+fn is_password_of_own_node(args: &NodeArgs, data_dir: &Path) -> bool {
+    args.url.is_none() && !args.has_typed_password && File::open(data_dir.join(testnet::NODE_LOCK_FILE)).is_ok()
+}
+
+/// A node locks its directory first, and writes its file when it is ready.
 fn is_starting(data_dir: &Path) -> bool {
-    let lock = data_dir.join(testnet::NODE_LOCK_FILE);
-    let holder = read_text(&lock, MAX_SMALL_BYTES).ok().and_then(|text| text.trim().parse::<u32>().ok());
-    let is_ready = NodeFile::read(data_dir).is_some_and(|file| holder.is_none_or(|pid| pid == file.pid));
-    !is_ready && is_held(&lock)
+    NodeFile::read_if_running(data_dir).is_none() && is_held(&data_dir.join(testnet::NODE_LOCK_FILE))
 }
 
 /// In the copy of a running testnet, a node's files would open the original's node.

@@ -200,6 +200,24 @@ fn commands_keep_the_cookie_from_other_servers() {
 }
 
 #[test]
+fn a_killed_nodes_password_is_not_sent() {
+    let place = Place::new(&params());
+    let settings = [("TALLY_RPC_USER", "me"), ("TALLY_RPC_PASSWORD", "secret")];
+    let node = TestNode::start_with(&place, "node", &[], &settings);
+    let mut command = program();
+    command.arg("peers").args(place.location("node")).envs(settings);
+    assert!(printed(&command.output().unwrap()).starts_with("this node is"));
+
+    node.kill();
+    let by_environment = command.output().unwrap();
+    std::fs::write(place.data_dir("node").join("node.toml"), "rpc-user = 'me'\nrpc-password = 'secret'\n").unwrap();
+    for refused in [by_environment, place.offline("peers", "node", &[])] {
+        assert_eq!(refused.status.code(), Some(5), "{refused:?}");
+        assert!(stderr(&refused).contains("is not running there"), "{refused:?}");
+    }
+}
+
+#[test]
 fn another_machine_needs_a_scheme() {
     let place = Place::new(&params());
     let closed = ClosedPort::hold();

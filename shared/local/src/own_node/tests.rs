@@ -55,7 +55,11 @@ fn a_nodes_settings_have_its_password() {
     let url = format!("http://{}", node.local_addr().unwrap());
     say_it_runs(usual.path(), &node.local_addr().unwrap().to_string());
     fs::write(usual.path().join("node.toml"), "rpc-user = 'me'\nrpc-password = 'correct horse'\n").unwrap();
-    let password = Auth::UserPass { user: "me".to_owned(), password: "correct horse".to_owned() };
+    let password = Auth::OwnPassword {
+        directory: usual.path().to_owned(),
+        user: "me".to_owned(),
+        password: "correct horse".to_owned(),
+    };
     let cookie = Auth::CookieFile(usual.path().join(".cookie"));
     assert_eq!(OwnNode::below(usual.path()).auth(&url), password);
     assert_eq!(OwnNode::below(usual.path()).auth("http://127.0.0.1:1"), cookie, "another program");
