@@ -10,8 +10,8 @@ use tally_ui::view_model::missions::MISSIONS;
 /// Names of files look like keys.
 const EXTENSIONS: [&str; 7] = ["js", "json", "css", "html", "log", "md", "toml"];
 
-/// The texts themselves, and a list of file names such as `node.key`.
-const WITHOUT_KEYS: [&str; 3] = ["en.js", "de.js", "node_files.rs"];
+/// The texts themselves.
+const WITHOUT_KEYS: [&str; 2] = ["en.js", "de.js"];
 
 /// The scripts of all pages, and the programs that print texts: their files below `testnet`, without tests.
 fn sources() -> Vec<(String, String)> {

@@ -15,6 +15,7 @@
 //! | [`testnet`] | finds the local testnet, checks its directory, and lists its people and running nodes |
 //! | [`launch`] | starts a node as a child process, waits until it answers, and ends it |
 //! | [`process_record`] | records the process of a testnet's node, before that node may run |
+//! | [`node_files`] | the table of the files in a node's data directory |
 //! | `cargo_layout` | where Cargo puts tests and examples |
 //! | `ports` | free ports for other people's programs |
 //! | `build` | for tests: builds the programs of the workspace (feature `testing`) |
@@ -29,6 +30,7 @@ pub mod build;
 pub mod cargo_layout;
 pub mod launch;
 pub mod network_files;
+pub mod node_files;
 pub mod node_settings;
 pub mod own_node;
 pub mod ports;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use tally_node_core::chain::Chain;
 use tally_node_core::chain::index::{BlockIndex, Entry};
-use tally_node_store::directory::SECOND_DIRECTORY;
+use tally_node_store::directory::{BLOCK_DATES_FILE, SECOND_DIRECTORY};
 use tally_present::clocks::{BlockTime, Clocks, MachineTime, Step};
 use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
@@ -18,7 +18,6 @@ use tally_process::files::{self, NewFile, Readers};
 
 use crate::machine::clock;
 
-const FILE: &str = "block-dates.json";
 const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// Of more blocks that arrive or are dropped at once, only this many get dates of their own.
@@ -47,7 +46,7 @@ impl BlockDates {
         }
 
         // If the file is missing or damaged, earlier blocks are dated by their headers.
-        let file = directory.join(FILE);
+        let file = directory.join(BLOCK_DATES_FILE);
         let text = files::read_text(&file, MAX_FILE_BYTES).unwrap_or_default();
         let mut clocks = Clocks { steps: serde_json::from_str(&text).unwrap_or_default(), ..clock::clocks() };
 

@@ -1,4 +1,4 @@
-//! The data directory: the names of its files, and the tools that touch only the node's own.
+//! The data directory: the tools that touch only the node's own files. [`tally_local::node_files`] lists those files.
 //!
 //! | module | what |
 //! |---|---|
@@ -18,70 +18,9 @@ mod recognise;
 pub mod temporary;
 pub(crate) mod tree;
 
-use tally_rpc::auth::COOKIE_FILE;
-use tally_rpc::node_file::NODE_FILE;
-use tally_rpc::token::TOKEN_KEY_FILE;
-use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
-
-pub const INDEX_DIRECTORY: &str = "index";
-/// The flat files of blocks and undo data.
-pub const BLOCKS_DIRECTORY: &str = "blocks";
-/// Has the hash of the genesis block: to which chain the directory belongs.
-pub(crate) const GENESIS_FILE: &str = "genesis";
-/// Marks the index as unusable, with the reason. It exists while a rebuild deletes the old index.
-pub(crate) const REBUILD_FILE: &str = "rebuild-index";
-
-/// The deployments by which the last run has judged blocks.
-pub const RULES_FILE: &str = "rules.json";
-
-/// Directory of the second store, which verifies a snapshot.
-pub const SECOND_DIRECTORY: &str = "verify";
-
-/// Directory of old stores that the node has given up.
-pub(crate) const SET_ASIDE_DIRECTORY: &str = "set-aside";
-
-/// Directory of the compact filters.
-pub(crate) const FILTERS_DIRECTORY: &str = "filters";
-
-/// The file of the private key: 64 hexadecimal digits, and a checksum in the next line.
-pub const KEY_FILE: &str = "node.key";
-
-/// The key of the onion service.
-pub const ONION_KEY_FILE: &str = "onion.key";
-
-pub const MEMPOOL_FILE: &str = "mempool.dat";
-
-pub const FEES_FILE: &str = "fees.dat";
-
-pub const BANS_FILE: &str = "bans.json";
-
-pub const ADDRESSES_FILE: &str = "peers.dat";
-
-pub const LOCK_FILE: &str = tally_local::testnet::NODE_LOCK_FILE;
-
-/// Names that a node replaces or removes in its data directory.
-pub(crate) const NAMES: [&str; 13] = [
-    GENESIS_FILE,
-    INDEX_DIRECTORY,
-    REBUILD_FILE,
-    FILTERS_DIRECTORY,
-    SECOND_DIRECTORY,
-    LOCK_FILE,
-    COOKIE_FILE,
-    NODE_FILE,
-    ADDRESSES_FILE,
-    BANS_FILE,
-    MEMPOOL_FILE,
-    FEES_FILE,
-    RULES_FILE,
-];
-
-/// Names that a node uses there, and never replaces.
-const KEPT_NAMES: [&str; 6] =
-    [BLOCKS_DIRECTORY, SET_ASIDE_DIRECTORY, KEY_FILE, TOKEN_KEY_FILE, CERTIFICATE_FILE, CERTIFICATE_KEY_FILE];
-
-/// Whether a node uses this name in its data directory. While it writes a file, the name also ends in `.new`.
-pub fn is_node_file_name(name: &str) -> bool {
-    let name = name.strip_suffix(".new").unwrap_or(name);
-    NAMES.contains(&name) || KEPT_NAMES.contains(&name)
-}
+pub use tally_local::node_files::{
+    ADDRESSES_FILE, BANS_FILE, BLOCK_DATES_FILE, BLOCKS_DIRECTORY, FEES_FILE, FILTERS_DIRECTORY, GENESIS_FILE,
+    INDEX_DIRECTORY, KEY_FILE, MEMPOOL_FILE, ONION_IDENTITY_FILE, ONION_KEY_FILE, REBUILD_FILE, RULES_FILE,
+    SECOND_DIRECTORY, SET_ASIDE_DIRECTORY, is_node_file_name,
+};
+pub use tally_local::testnet::NODE_LOCK_FILE as LOCK_FILE;

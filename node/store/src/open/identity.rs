@@ -4,6 +4,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use tally_local::node_files::replaced_names;
 use tally_primitives::hash::BlockHash;
 use tally_process::disks;
 use tally_process::files::{self, FileLock, MAX_SMALL_BYTES, create_directory, is_lock_file, list_directory};
@@ -14,7 +15,7 @@ use super::error::OpenError;
 use crate::directory::lock::lock_directory;
 use crate::directory::names::{Engine, fjall, redb};
 use crate::directory::ownership::Maker;
-use crate::directory::{BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, KEY_FILE, LOCK_FILE, NAMES};
+use crate::directory::{BLOCKS_DIRECTORY, GENESIS_FILE, INDEX_DIRECTORY, KEY_FILE, LOCK_FILE};
 use crate::flat::Kind;
 use crate::system::refusal::is_refusal;
 
@@ -106,7 +107,7 @@ pub fn refuse_foreign_files(directory: &Path) -> Result<(), OpenError> {
         path: directory.to_owned(),
         source,
     })?;
-    match NAMES.into_iter().find(|name| holds_something(&directory.join(name))) {
+    match replaced_names().find(|name| holds_something(&directory.join(name))) {
         Some(found) => Err(OpenError::NotANodes { directory: directory.to_owned(), found }),
         None => Ok(()),
     }

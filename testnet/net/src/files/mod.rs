@@ -5,7 +5,6 @@ pub mod copy;
 pub mod error;
 pub mod holder;
 pub mod logs;
-pub mod node_files;
 
 use std::env;
 use std::fs::{self, DirBuilder, File};
@@ -16,6 +15,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tally_local::node_files::{CHECKPOINT_DIRECTORY, EXPORTED_BLOCKS_FILE, LOG_FILE};
 use tally_local::testnet;
 use tally_local::testnet::usual_testnet;
 use tally_primitives::parsing::printable::one_line;
@@ -28,6 +28,7 @@ use tally_rpc::token::TOKEN_KEY_FILE;
 use tally_tls::certificate::{CERTIFICATE_FILE, CERTIFICATE_KEY_FILE};
 
 pub use error::{Error, Kind};
+pub use tally_local::node_files;
 
 /// The people whose wallets have coins from the start.
 pub const PEOPLE: [&str; 2] = ["alice", "bob"];
@@ -315,12 +316,12 @@ impl Layout {
 
     /// A node's chain from before it ran a program of the user.
     pub fn checkpoint(&self, name: &str) -> PathBuf {
-        self.node_dir(name).join("checkpoint")
+        self.node_dir(name).join(CHECKPOINT_DIRECTORY)
     }
 
     /// The blocks since that checkpoint, one on each line.
     pub(crate) fn exported_blocks(&self, name: &str) -> PathBuf {
-        self.node_dir(name).join("exported-blocks.hex")
+        self.node_dir(name).join(EXPORTED_BLOCKS_FILE)
     }
 
     /// The output of `up --detach`.
@@ -352,7 +353,7 @@ impl Layout {
 
     /// The standard output and standard error of a node.
     pub fn node_log(&self, name: &str) -> PathBuf {
-        self.node_dir(name).join("node.log")
+        self.node_dir(name).join(LOG_FILE)
     }
 
     /// The process and the addresses of a node that runs, as the node writes them.

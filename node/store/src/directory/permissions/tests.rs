@@ -2,11 +2,11 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
+use tally_local::node_files::own_names;
 use tempfile::TempDir;
 
 use super::{left_open, protect};
 use crate::directory::lock::lock_directory;
-use crate::directory::{KEPT_NAMES, NAMES};
 
 fn set_mode(path: &Path, mode: u32) {
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
@@ -41,6 +41,20 @@ fn others_cannot_open_a_data_directory() {
 }
 
 #[test]
+fn keys_and_records_from_a_backup_are_closed() {
+    let keys = ["node.key", "onion.key", "onion-identity.key", "token.key", "tls.key"];
+    for name in keys.into_iter().chain(["refused.json", "block-dates.json"]) {
+        let directory = open_directory();
+        let file = directory.path().join(name);
+        fs::write(&file, "").unwrap();
+        set_mode(&file, 0o644);
+
+        assert_eq!(left_open(directory.path()), None, "{name}");
+        assert_eq!(mode(&file), 0o600, "{name}");
+    }
+}
+
+#[test]
 fn what_a_link_leads_to_stays_open() {
     let outside = TempDir::new().unwrap();
     let file = outside.path().join("file");
@@ -48,7 +62,7 @@ fn what_a_link_leads_to_stays_open() {
     set_mode(&file, 0o644);
     set_mode(outside.path(), 0o755);
 
-    for name in NAMES.into_iter().chain(KEPT_NAMES) {
+    for name in own_names() {
         let is_disk = name == "blocks" || name == "index";
         let targets = if is_disk { vec![&*file] } else { vec![&*file, outside.path()] };
         for target in targets {

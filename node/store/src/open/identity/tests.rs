@@ -1,15 +1,15 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
+use tally_local::node_files::replaced_names;
 use tally_primitives::params::Params;
 
 use super::{belongs_to_node, refuse_foreign_files};
-use crate::directory::NAMES;
 use crate::{OpenError, Store, StoreConfig};
 
 #[test]
 fn files_of_somebody_else_survive_a_wrong_directory() {
-    for name in NAMES {
+    for name in replaced_names() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path();
         let config = StoreConfig::new(path, Params::devnet().genesis_hash());
