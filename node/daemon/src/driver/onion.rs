@@ -1,7 +1,8 @@
 //! A Tor onion service that leads to this node (`--onion`).
 //!
 //! The node asks Tor for it at the control port ([`control`]). The service lasts as long as that connection. Its key is
-//! kept in the data directory, so the node has the same address after a restart.
+//! kept in the data directory, so the node has the same address after a restart. The identity that the service
+//! shows is already stored by then ([`crate::network::identity`]).
 
 mod control;
 
@@ -17,6 +18,8 @@ use tokio::time::sleep;
 
 use crate::driver::NodeHandle;
 use crate::machine;
+use crate::network::Transport;
+use crate::network::identity::{KeyFile, TorHost};
 use control::Control;
 
 /// The pause before another try, which doubles each time.
@@ -49,6 +52,8 @@ pub enum OnionError {
     OutOfReach { listen: SocketAddr, reachable: SocketAddr },
     #[error("{reason}")]
     Key { reason: String },
+    #[error("a new onion address needs an identity of its own: restart the node")]
+    NoIdentity,
 }
 
 /// Tor's control port, as the configuration describes it.
@@ -69,15 +74,17 @@ pub struct OnionConfig {
     pub port: u16,
     /// Where the node accepts peers.
     pub listen: SocketAddr,
+    /// False for a service that keeps `node.key`, which peers without Tor may have pinned too.
+    pub has_own_identity: bool,
 }
 
 /// Keeps the onion service open until the node ends. Tor may start later than the node, or start again. The log names
 /// each state once.
-pub async fn keep_open(config: OnionConfig, node: NodeHandle) {
+pub async fn keep_open(config: OnionConfig, node: NodeHandle, transport: Transport) {
     let (control, port) = (&config.control.address, config.port);
     let (mut trouble, mut pause) = (None, MIN_PAUSE);
     loop {
-        match open(&config).await {
+        match open(&config, &transport).await {
             Ok((mut connection, address)) => {
                 (trouble, pause) = (None, MIN_PAUSE);
                 tracing::info!(
@@ -103,7 +110,7 @@ pub async fn keep_open(config: OnionConfig, node: NodeHandle) {
     }
 }
 
-async fn open(config: &OnionConfig) -> Result<(Control, OnionAddress), OnionError> {
+async fn open(config: &OnionConfig, transport: &Transport) -> Result<(Control, OnionAddress), OnionError> {
     let mut control = Control::connect(&config.control.address).await?;
     let target = match &config.control.target {
         Some(target) => target.place(config.listen.port()),
@@ -113,7 +120,17 @@ async fn open(config: &OnionConfig) -> Result<(Control, OnionAddress), OnionErro
         }
     };
     control.log_in(config.control.password.as_deref()).await?;
+    if config.has_own_identity {
+        let address = control.stream().peer_addr()?.ip();
+        transport.reserve_identity_for(TorHost { address, is_translated: config.control.target.is_some() });
+    }
+
     let known = read_key(&config.data_dir)?;
+    // The operator has removed files while the node runs. A new address would show `node.key`, now or after a restart.
+    if known.is_none() && KeyFile::Onion.is_missing(&config.data_dir) {
+        return Err(OnionError::NoIdentity);
+    }
+
     let key = known.clone().unwrap_or_else(|| format!("NEW:{KEY_KIND}"));
     let answer = control.ask(&format!("ADD_ONION {key} Port={},{target}", config.port)).await?;
     let part = |name: &str| answer.iter().find_map(|line| line.strip_prefix(name));

@@ -4,22 +4,19 @@
 //! An urgent message must not wait behind old blocks. QUIC has a second stream for those. TCP has one, so long frames go
 //! in pieces, and the system may hold only a few of them.
 
-use std::io::ErrorKind;
-use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tally_node_core::node::limits::PROXY_HANDSHAKE_TIMEOUT_MS;
 use tally_node_core::node::peers::peer::PeerId;
-use tally_node_store::directory::KEY_FILE;
 use tally_primitives::sync::lock;
 use tally_process::system::limit_unsent;
 use tally_quic::PeerStreams;
 use tally_rpc::network::{Carrier, ReachedBy, Route};
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::frame::{MAX_PIECE_BYTES, encode_piece};
-use tally_wire::identity::{KEY_BYTES, NodeId, NodeKey};
+use tally_wire::identity::{NodeId, NodeKey};
 use tally_wire::noise::{NoiseError, PREAMBLE};
 use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, Message, Services, encode_frame};
@@ -30,8 +27,8 @@ use tokio::time::{sleep, timeout};
 
 use super::link::{Link, QueueState, Queued, Queues, Traffic, is_urgent};
 use super::{AcceptPlaintext, INBOX_BYTES_PER_PEER, PeerEvent, ROOM_UNIT, Remote, Transport};
+use crate::machine::clock;
 use crate::machine::task::boxed;
-use crate::machine::{self, CommandError, clock};
 
 /// What carries a connection.
 pub(super) enum Line {
@@ -156,7 +153,7 @@ const PROXY_NOISE_TIMEOUT: Duration = Duration::from_millis(PROXY_HANDSHAKE_TIME
 
 async fn secure(connection: &Connection, stream: &mut TcpStream) -> Result<(PeerConnection, Encoder), String> {
     let config = &connection.transport.config;
-    let mut wire = begin(connection).map_err(|error| error.to_string())?;
+    let mut wire = begin(connection, stream).map_err(|error| error.to_string())?;
     let limit = if config.proxy.is_some() { PROXY_NOISE_TIMEOUT } else { NOISE_TIMEOUT };
     let (peer, encoder) = match timeout(limit, shake_hands(stream, &mut wire)).await {
         Ok(Ok(secured)) => secured,
@@ -173,13 +170,15 @@ async fn secure(connection: &Connection, stream: &mut TcpStream) -> Result<(Peer
     Ok((wire, encoder))
 }
 
-fn begin(connection: &Connection) -> Result<PeerConnection, NoiseError> {
+fn begin(connection: &Connection, stream: &TcpStream) -> Result<PeerConnection, NoiseError> {
     let config = &connection.transport.config;
     let Some(key) = &config.key else {
         return Ok(PeerConnection::plaintext(config.magic));
     };
     let Remote::Outbound(target, _) = &connection.remote else {
-        return PeerConnection::answer(key, config.magic, connection.accepts_plaintext());
+        // A peer that knows this machine's address must not see the identity of the onion service.
+        let new_key = connection.transport.bypasses_tor(stream).then(NodeKey::generate).transpose()?;
+        return PeerConnection::answer(new_key.as_ref().unwrap_or(key), config.magic, connection.accepts_plaintext());
     };
     // Behind a proxy, peers must not recognise the node by its key, nor notice that they have the same peer.
     let new_key = config.proxy.is_some().then(NodeKey::generate).transpose()?;
@@ -509,30 +508,6 @@ pub async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
             }
         }
     }
-}
-
-/// Reads the key of a data directory. The first start makes it. A damaged file is not replaced, because peers may know
-/// the node by its key.
-pub fn open_key(directory: &Path) -> Result<NodeKey, CommandError> {
-    let path = directory.join(KEY_FILE);
-    let private_of = |text: &str| {
-        let mut private = [0; KEY_BYTES];
-        hex::decode_to_slice(text.trim(), &mut private).is_ok().then_some(private)
-    };
-    let text = match machine::read_checked(directory, KEY_FILE, &|text| private_of(text).is_some()) {
-        Ok(text) => text,
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            let key = NodeKey::generate().map_err(CommandError::failure)?;
-            machine::write_checked(directory, KEY_FILE, &format!("{}\n", hex::encode(key.private())))?;
-            return Ok(key);
-        }
-        Err(error) => return Err(CommandError::failure(format!("cannot read {}: {error}", path.display()))),
-    };
-    let private = text.as_deref().and_then(private_of).ok_or_else(|| {
-        CommandError::failure(format!("{} has no key in it: 64 hexadecimal digits are needed", path.display()))
-            .with_hint("restore it, or remove it to give the node a new identity")
-    })?;
-    NodeKey::from_private(private).map_err(CommandError::failure)
 }
 
 #[cfg(test)]

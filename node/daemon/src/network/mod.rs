@@ -10,6 +10,7 @@
 
 pub mod connection;
 pub mod dial;
+pub(crate) mod identity;
 pub mod link;
 pub mod proxy;
 pub mod quic;
@@ -31,7 +32,7 @@ use tally_process::threads;
 use tally_web::accepting::Accepting;
 use tally_wire::peer_address::Target;
 use tally_wire::{FrameError, Message};
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
@@ -39,6 +40,7 @@ use crate::machine::task::boxed;
 use crate::machine::{CommandError, SPARE_INBOUND, clock, share_descriptors};
 use connection::{Line, Unfinished};
 use dial::Attempts;
+use identity::TorHost;
 use proxy::Proxy;
 use quic::QuicPeers;
 
@@ -180,6 +182,8 @@ pub struct Transport {
     attempts: Arc<Attempts>,
     /// Empty if the node has no UDP port.
     quic: Arc<OnceLock<QuicPeers>>,
+    /// If set, only inbound peers from there see the node's key.
+    tor: Arc<Mutex<Option<TorHost>>>,
 }
 
 impl Transport {
@@ -195,6 +199,7 @@ impl Transport {
             unfinished: Arc::new(Unfinished::new(TOTAL_UNFINISHED_BYTES)),
             attempts: Arc::default(),
             quic: Arc::default(),
+            tor: Arc::default(),
         }
     }
 
@@ -213,6 +218,22 @@ impl Transport {
 
     pub fn pin(&self, target: &Target) -> Option<NodeId> {
         lock(&self.config.pins).get(target).copied()
+    }
+
+    /// From now on, inbound peers that do not come from this Tor see a random identity.
+    pub(crate) fn reserve_identity_for(&self, tor: TorHost) {
+        *lock(&self.tor) = Some(tor);
+    }
+
+    /// Whether the identity is reserved for Tor, and this inbound connection comes from elsewhere.
+    fn bypasses_tor(&self, stream: &TcpStream) -> bool {
+        let Some(tor) = *lock(&self.tor) else {
+            return false;
+        };
+        match (stream.peer_addr(), stream.local_addr()) {
+            (Ok(source), Ok(destination)) => !tor.may_have_sent(source.ip(), destination.ip()),
+            _ => true,
+        }
     }
 
     pub fn has_proxy(&self) -> bool {

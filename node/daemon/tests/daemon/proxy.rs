@@ -12,6 +12,8 @@ use tally_node_core::testing::params;
 use tally_testing::node::{DEADLINE, Place, TestNode, program, wait_for};
 use tally_testing::port::ClosedPort;
 
+use super::repair::FAILPOINTS;
+
 /// Waits until this text is in the log at least that many times. Returns the log.
 fn wait_for_log(node: &TestNode, text: &str, times: usize) -> String {
     wait_for(text, || Some(node.log()).filter(|log| log.matches(text).count() >= times))
@@ -131,6 +133,99 @@ fn nodes_hear_of_onion_services_and_call_them() {
     let again = requests.recv_timeout(DEADLINE).unwrap();
     let there = format!("host.example:{}", hidden.file.listen.port());
     assert_eq!(again, format!("ADD_ONION ED25519-V3:c2VjcmV0 Port={port},{there}"), "the key is kept");
+}
+
+/// The options of an onion service. The tests with it make no outbound connection, so nobody uses the proxy.
+fn as_onion_service(control: &str) -> [&str; 5] {
+    ["--proxy", control, "--onion", "--tor-control", control]
+}
+
+fn identity(node: &TestNode) -> String {
+    node.client.network_info().unwrap().node_id.unwrap()
+}
+
+/// Runs the node without Tor, and returns the identity that it has shown.
+fn identity_without_tor(place: &Place) -> String {
+    let node = place.start("node", &[]);
+    let shown = identity(&node);
+    node.kill();
+    shown
+}
+
+/// Runs the node until Tor has given it an address, and returns the identity that it has shown.
+fn identity_as_onion_service(place: &Place, control: &str) -> String {
+    let node = place.start("node", &as_onion_service(control));
+    wait_for("the node knows its service", || {
+        node.call("getnetworkinfo", &[])["localaddresses"].to_string().contains(ONION).then_some(())
+    });
+    let shown = identity(&node);
+    node.kill();
+    shown
+}
+
+#[test]
+fn an_onion_service_has_its_own_identity() {
+    let place = Place::new(&params());
+    let (control, _requests) = tor_control(place.directory.path().join("cookie"));
+    let public = identity_without_tor(&place);
+
+    let hidden = identity_as_onion_service(&place, &control);
+    assert_ne!(hidden, public);
+    assert_eq!(identity_without_tor(&place), public);
+
+    let node = place.start("node", &as_onion_service(&control));
+    let visitor = place.start("visitor", &["--connect", &node.listen()]);
+    let seen = wait_for("the handshake", || visitor.client.peer_info().unwrap().pop()?.node_id);
+    assert_eq!(seen, hidden);
+}
+
+#[test]
+fn a_kill_never_gives_a_service_node_key() {
+    let place = Place::new(&params());
+    let (control, requests) = tor_control(place.directory.path().join("cookie"));
+    let public = identity_without_tor(&place);
+
+    // The identity is the first small file that the node writes.
+    for (point, is_stored) in [("file.rename=kill", false), ("file.renamed=kill", true)] {
+        let mut node = TestNode::spawn_with(&place, "node", &as_onion_service(&control), &[(FAILPOINTS, point)]);
+        assert_eq!(node.wait(), None, "{point}");
+        assert_eq!(node.data_dir.join("onion-identity.key").exists(), is_stored, "{point}");
+        assert!(requests.try_recv().is_err(), "{point}: the node has asked Tor");
+    }
+
+    let path = place.data_dir("node").join("onion-identity.key");
+    let stored = fs::read(&path).unwrap();
+    assert_ne!(identity_as_onion_service(&place, &control), public);
+    assert_eq!(fs::read(&path).unwrap(), stored);
+}
+
+#[test]
+fn a_service_without_identity_keeps_node_key() {
+    let place = Place::new(&params());
+    let (control, _requests) = tor_control(place.directory.path().join("cookie"));
+    let pinned = identity_without_tor(&place);
+    fs::write(place.data_dir("node").join("onion.key"), "ED25519-V3:c2VjcmV0\n").unwrap();
+
+    assert_eq!(identity_as_onion_service(&place, &control), pinned);
+    assert!(!place.data_dir("node").join("onion-identity.key").exists());
+}
+
+/// The warning about a damaged `onion.key` advises removing it, and the running node then tries again.
+#[test]
+fn a_new_address_never_shows_node_key() {
+    let place = Place::new(&params());
+    let (control, requests) = tor_control(place.directory.path().join("cookie"));
+    let public = identity_without_tor(&place);
+    let path = place.data_dir("node").join("onion.key");
+    fs::write(&path, "damaged").unwrap();
+
+    let node = place.start("node", &as_onion_service(&control));
+    fs::remove_file(&path).unwrap();
+    wait_for_log(&node, "needs an identity of its own: restart the node", 1);
+    assert!(requests.try_recv().is_err(), "the node has asked Tor");
+    node.kill();
+
+    assert_ne!(identity_as_onion_service(&place, &control), public);
 }
 
 #[test]

@@ -12,13 +12,12 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 
-use super::supervise::{Ended, Process, Sockets, guard, run_once};
+use super::supervise::{Ended, Process, Sockets, guard, key_file, run_once};
 use crate::commands::Bar;
 use crate::commands::config::Config;
 use crate::machine::task::boxed;
 use crate::machine::{CommandError, Result, clock};
 use crate::network::Pins;
-use crate::network::connection::open_key;
 use crate::rpc::Guard;
 
 pub struct InProcess {
@@ -62,7 +61,7 @@ impl InProcess {
         let mut node = Self {
             runtime: runtime.clone(),
             guard: guard(&config, &secret),
-            key: open_key(config.location.data_dir())?,
+            key: key_file(&config).open(config.location.data_dir())?,
             store,
             sockets: Arc::new(Sockets::bind(&config)?),
             config,

@@ -42,11 +42,14 @@ use crate::driver::{Driver, DriverError, NodeHandle, VolatileState};
 use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, LastRun, Replaceable, Result, clock, random_bytes};
 use crate::mining::{Miner, MinerStatus, Stratum};
+use crate::network::identity::{KeyFile, TorHost};
 use crate::network::quic::UseQuic;
 use crate::network::{Lan, Transport, TransportConfig, listen};
 use crate::rpc::{self, Coinbases, Context, Summaries};
 use crate::web;
-use supervise::{Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, cannot_start, hosts, open_socket};
+use supervise::{
+    Ended, Listening, Process, STOP_LIMIT, Sockets, Survivors, cannot_start, hosts, key_file, open_socket,
+};
 
 pub fn run(args: &RunArgs) -> Result<()> {
     require_own_record().map_err(CommandError::failure)?;
@@ -227,9 +230,9 @@ async fn serve(
     let survivors = std::mem::take(&mut *lock(&process.survivors));
     restore_mempool(survivors.node, handle);
 
+    open_onion_service(config, handle, &transport, listen_address);
     tokio::spawn(boxed(listen(transport.clone(), peers)));
     connect_to_peers(process, handle, &transport);
-    open_onion_service(config, handle, listen_address);
     let _lan = discover_lan(config, &process.key, listen_address, &transport);
     let miner = start_miner(config, survivors.miner_limit, handle, tasks)?;
     let start_stratum = |socket| start_stratum(config, open_socket(socket)?, handle, &stop, tasks);
@@ -327,13 +330,21 @@ fn connect_to_peers(process: &Process, handle: &NodeHandle, transport: &Transpor
     }
 }
 
-/// Asks Tor for an onion service, if the configuration asks for that.
-fn open_onion_service(config: &Config, handle: &NodeHandle, listen: SocketAddr) {
+/// Asks Tor for an onion service, if the configuration asks for that. Call it before the node accepts peers, because it
+/// decides which of them see the identity.
+fn open_onion_service(config: &Config, handle: &NodeHandle, transport: &Transport, listen: SocketAddr) {
     let Some(control) = config.onion.clone() else {
         return;
     };
-    let (data_dir, port) = (config.location.data_dir().to_owned(), config.location.params.peer_port);
-    tokio::spawn(boxed(onion::keep_open(OnionConfig { control, data_dir, port, listen }, handle.clone())));
+
+    let has_own_identity = key_file(config) == KeyFile::Onion;
+    if has_own_identity {
+        transport.reserve_identity_for(TorHost::THIS_MACHINE);
+    }
+
+    let data_dir = config.location.data_dir().to_owned();
+    let service = OnionConfig { control, data_dir, port: config.location.params.peer_port, listen, has_own_identity };
+    tokio::spawn(boxed(onion::keep_open(service, handle.clone(), transport.clone())));
 }
 
 /// Announces the node on the LAN, if the configuration asks for that. A node also works without.

@@ -42,7 +42,7 @@ use crate::commands::store::{BRING_BACK, connect_blocks, occasion_after, open_st
 use crate::driver::{Driver, DriverError, NodeHandle, Stopped};
 use crate::machine::task::{blocking, boxed, until_set};
 use crate::machine::{CommandError, Result, clock};
-use crate::network::connection::open_key;
+use crate::network::identity::KeyFile;
 use crate::network::{AcceptPlaintext, Pins, TransportConfig};
 
 /// Why there is no verdict.
@@ -151,7 +151,7 @@ async fn verify(
         magic: params.magic,
         default_port: params.peer_port,
         max_inbound: 0,
-        key: if config.encrypt_peers { Some(open_key(&data_dir)?) } else { None },
+        key: if config.encrypt_peers { Some(KeyFile::Node.open(&data_dir)?) } else { None },
         accept_plaintext: AcceptPlaintext::None,
         pins: Pins::default(),
         proxy: config.proxy.clone(),

@@ -16,7 +16,6 @@ use std::time::{Duration, Instant};
 
 use tally_node_core::node::HaltCause;
 use tally_node_store::damage::Failure;
-use tally_node_store::directory::KEY_FILE;
 use tally_node_store::directory::permissions::{act_as_owner, check_password_file, protect};
 use tally_node_store::open::identity::refuse_foreign_files;
 use tally_node_store::{LockedDirectory, Occasion, Store, StoreWatch};
@@ -44,7 +43,7 @@ use crate::commands::store::{occasion_after, open_store_to_run, refused};
 use crate::driver::VolatileState;
 use crate::machine::task::{ThreadEnded, blocking, boxed, start_checking_threads, start_runtime};
 use crate::machine::{self, CommandError, PrivateFile, Result};
-use crate::network::connection::open_key;
+use crate::network::identity::KeyFile;
 use crate::network::quic::UseQuic;
 use crate::network::{Pins, bind};
 use crate::rpc::{Guard, refuse_during_repair};
@@ -78,6 +77,11 @@ pub(super) struct Survivors {
 pub(super) enum Ended {
     Stopped,
     Failed(Failure),
+}
+
+/// The file with the identity that the node shows.
+pub(super) fn key_file(config: &Config) -> KeyFile {
+    if config.onion.is_some() { KeyFile::of_onion_service(config.location.data_dir()) } else { KeyFile::Node }
 }
 
 /// Who may use RPC. `secret` is what the owner's clients send: `user:password`.
@@ -162,7 +166,7 @@ async fn run_until_stopped(config: Config, bar: Bar, owner: Option<&OtherUser>) 
         Some(owner) => owner.as_root(|| Sockets::bind(&config)).map_err(cannot_start)??,
         None => Sockets::bind(&config)?,
     });
-    let key = open_key(config.location.data_dir())?;
+    let key = key_file(&config).open(config.location.data_dir())?;
     let certificate = certificate::open(
         &config,
         [Some(&sockets.rpc), sockets.web.as_ref()].into_iter().flatten().map(|socket| socket.1),
@@ -248,8 +252,9 @@ async fn open(config: &Config, occasion: Occasion, bar: &Bar, stop: &watch::Rece
 
         let locked = LockedDirectory::lock(&config.location.store)?;
         // A bad key stops the node before a long repair, not after it.
-        if config.location.data_dir().join(KEY_FILE).exists() {
-            open_key(config.location.data_dir())?;
+        let key_file = key_file(&config);
+        if !key_file.is_missing(config.location.data_dir()) {
+            key_file.open(config.location.data_dir())?;
         }
 
         let takeover = second_store::take_over_if_due(&locked, &config.location, &bar, &go_on)?;

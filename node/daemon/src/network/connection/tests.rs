@@ -1,18 +1,15 @@
 //! Which connection is closed when many send unfinished messages.
 
-use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use tally_node_core::node::peers::peer::PeerId;
-use tally_node_store::directory::KEY_FILE;
 use tally_wire::connection::PeerConnection;
 use tally_wire::identity::NodeKey;
-use tempfile::TempDir;
 use tokio::io::{AsyncWriteExt, duplex};
 use tokio::sync::Notify;
 use tokio::time::{Duration, timeout};
 
-use super::{LONG_BYTES, Unfinished, open_key, shake_hands};
+use super::{LONG_BYTES, Unfinished, shake_hands};
 
 const MEGABYTE: usize = 1 << 20;
 
@@ -46,31 +43,6 @@ async fn whoever_began_first_leaves_and_whoever_ends_stays() {
     note(5, 9 * MEGABYTE);
     assert!(is_cut_off(&peers[5]).await, "even alone it may not have more");
     assert!(unfinished.messages.lock().unwrap().is_empty());
-}
-
-#[test]
-fn the_first_start_makes_a_private_key() {
-    let directory = TempDir::new().unwrap();
-    let first = open_key(directory.path()).unwrap();
-    let again = open_key(directory.path()).unwrap();
-    assert_eq!(first.id(), again.id());
-    assert_ne!(first.id(), NodeKey::generate().unwrap().id());
-    let path = directory.path().join(KEY_FILE);
-    assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-    let text = std::fs::read_to_string(&path).unwrap();
-    assert!(!format!("{first:?}").contains(text.trim()), "the private half is not shown");
-}
-
-#[test]
-fn a_damaged_key_is_named_and_stays() {
-    let directory = TempDir::new().unwrap();
-    let path = directory.path().join(KEY_FILE);
-    for content in ["", "abc", &"zz".repeat(32), &"ab".repeat(33)] {
-        std::fs::write(&path, content).unwrap();
-        let error = open_key(directory.path()).unwrap_err();
-        assert!(error.message.contains(KEY_FILE) && error.hint.is_some(), "{error}");
-        assert_eq!(std::fs::read_to_string(&path).unwrap(), content);
-    }
 }
 
 #[tokio::test]
