@@ -103,7 +103,7 @@ Examples:
   testnet watch --network classroom.toml node-1 node-2 node-3 --rpc-user me
   testnet watch --web 0.0.0.0:8080 --allow-host stage.example.org node-1 node-2
 
-Start the nodes with --rpc-user and --rpc-password, and with an address for --rpc-listen that this machine can reach.")]
+Start the nodes with a read-only user (--rpc-auth), and with an address for --rpc-listen that this machine can reach.")]
 pub struct WatchArgs {
     /// RPC addresses of up to 30 nodes; without a port, the usual port of the network
     #[arg(required = true, value_name = "HOST:PORT", num_args = 1..=30)]
