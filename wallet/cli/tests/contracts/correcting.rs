@@ -19,6 +19,23 @@ struct Cancelled {
 impl Cancelled {
     fn new(is_by_copy: bool) -> Cancelled {
         let (network, alice, bob) = alice_and_bob(2);
+        Cancelled::between(network, alice, bob, is_by_copy)
+    }
+
+    /// The newest block has the cancellation. Only Alice's second coin is large enough for a payment of 3 TALLY.
+    fn in_a_block(is_by_copy: bool) -> Cancelled {
+        let (network, employer, bob) = alice_and_bob(1);
+        let alice = network.wallet("employee");
+        pay(&employer, &["send", &alice.address(), "2.1"]);
+        network.mine(1);
+
+        let cancelled = Cancelled::between(network, alice, bob, is_by_copy);
+        pay(&employer, &["send", &cancelled.alice.address(), "10"]);
+        cancelled.network.mine(1);
+        cancelled
+    }
+
+    fn between(network: Network, alice: Person, bob: Person, is_by_copy: bool) -> Cancelled {
         let to_bob = bob.address();
         let txid = pay(&alice, &["send", &to_bob, "2"]);
         let hex = network.hex_of(&txid);
@@ -41,6 +58,13 @@ impl Cancelled {
         let coins = self.alice.json(&["coins", "--background"]);
         let coin = coins.as_array().unwrap().iter().find(|coin| coin["status"] == "confirmed").unwrap();
         format!("{}:{}", coin["txid"].as_str().unwrap(), coin["index"])
+    }
+
+    /// A reorg removes the newest block, and confirms the cancelled payment.
+    fn reorg_to_original(&self) {
+        self.network.undo_block();
+        self.network.mine_only(&[&self.hex]);
+        self.network.mine(2);
     }
 
     /// What Bob has after Alice's wallet has sent all that it wants to.
@@ -94,6 +118,59 @@ fn a_correction_that_cannot_conflict_waits_for_a_block() {
         assert_eq!(cancelled.correct(0, &["--yes", "--coins", &coin]), "");
         assert_eq!(cancelled.received(), 3 * TALLY);
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_reorg_cannot_confirm_both_payments() {
+    for (is_by_copy, options) in
+        [(false, &["--yes"][..]), (false, &["--yes", "--purpose", "wages"]), (true, &["--yes"])]
+    {
+        let cancelled = Cancelled::in_a_block(is_by_copy);
+        let summary = cancelled.alice.text(&[&["send", &cancelled.to_bob, "3"], options].concat());
+        assert!(summary.contains("takes the place of your cancelled payment"), "{summary}");
+
+        cancelled.reorg_to_original();
+        let refusal = cancelled.alice.error(1, &["retry", "2", "--yes"]);
+        assert!(refusal.contains(&format!("your transaction {} pays a recipient", cancelled.txid)), "{refusal}");
+        assert_eq!(cancelled.received(), 2 * TALLY);
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn retry_and_bump_keep_the_cancellations_coin() {
+    let cancelled = Cancelled::in_a_block(false);
+    cancelled.correct(4, &["--yes", "--fee-rate", "0"]);
+    let retried = pay(&cancelled.alice, &["retry", "2"]);
+    pay(&cancelled.alice, &["bump", &retried]);
+
+    cancelled.reorg_to_original();
+    assert_eq!(cancelled.received(), 2 * TALLY);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_second_payment_outlasts_the_reorg() {
+    let cancelled = Cancelled::in_a_block(false);
+    cancelled.correct(0, &["--yes", "--again"]);
+
+    cancelled.reorg_to_original();
+    assert_eq!(cancelled.received(), 5 * TALLY);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_partial_correction_spends_from_the_cancellation() {
+    let cancelled = Cancelled::in_a_block(false);
+    let Cancelled { alice, to_bob, .. } = &cancelled;
+    alice.text(&["partial", "create", to_bob, "3", "--output", "wages"]);
+    alice.text(&["partial", "sign", "wages", "--output", "wages", "--yes"]);
+    alice.text(&["partial", "broadcast", "wages"]);
+
+    cancelled.reorg_to_original();
+    assert!(alice.error(1, &["retry", "2", "--yes"]).contains("pays a recipient of order 2"));
+    assert_eq!(cancelled.received(), 2 * TALLY);
 }
 
 #[test]

@@ -3,9 +3,10 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 
+use self::chain::{Known, Signer, Universe};
 use super::{
-    Attempt, Book, Caller, Order, OrderError, OwnPayment, Receipt, Recipient, SendAmount, SendRequest, Stage, Status,
-    Step, Terms, View,
+    Attempt, Book, Caller, Circumstances, Command, Intent, Order, OrderError, OrderId, OwnPayment, Place, Receipt,
+    Recipient, SendAmount, SendRequest, Signed, Stage, Status, Step, Terms, View,
 };
 use crate::policies::UnixTime;
 
@@ -86,8 +87,8 @@ fn doubts_of_format_5_get_numbers_and_stay() {
     let caller = Caller { doubts: book.doubts(), ..Caller::default() };
     let send =
         |terms| book.review(&View::default()).send(&SendRequest { terms, ..SendRequest::default() }, &[], &caller, &[]);
-    assert_eq!(send(open), Ok(Step::Sign(super::OrderId(2))));
-    assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(super::OrderId(1))));
+    assert_eq!(send(open), Ok(Step::Sign(OrderId(2))));
+    assert!(matches!(send(settled), Ok(Step::Report(receipt)) if receipt.order == Some(OrderId(1))));
 }
 
 #[test]
@@ -104,4 +105,46 @@ fn no_clock_decides_whether_a_payment_is_later() {
         assert_eq!([100, 101, 200, 201].map(|height| is_later(Some(200), height, time)), [false, true, true, true]);
         assert!(is_later(None, 1, time), "an older file does not say when the order began");
     }
+}
+
+/// A `send` without options.
+fn request(recipients: &[(u8, Option<u64>)]) -> SendRequest {
+    SendRequest { terms: terms(recipients), ..SendRequest::default() }
+}
+
+fn add_attempt(book: &mut Book, view: &View, command: Command, known: &Known) {
+    let signed = Signed::new(command, known.transaction.clone(), UnixTime(0), Height::GENESIS);
+    book.add_attempt(view, signed, &Circumstances::default()).unwrap();
+}
+
+#[test]
+fn each_recipient_has_one_first_correction() {
+    let mut universe = Universe::default();
+    let coin = universe.make("a", &[], None, Signer::Payer, true);
+    let payment = universe.make("pay", &[coin], Some(1), Signer::Wallet, true);
+    let cancellation = universe.make("cancel", &[coin], None, Signer::Wallet, true);
+    let correction = universe.make("correct", &[cancellation], Some(1), Signer::Wallet, true);
+
+    let mut book = Book::default();
+    let mut view = View::default();
+    let wish = request(&[(1, Some(5)), (2, Some(5))]);
+    add_attempt(&mut book, &view, Command::Begin { wish, conflicts_with: None }, &universe.all[payment]);
+    add_attempt(&mut book, &view, Command::Cancel(OrderId(1)), &universe.all[cancellation]);
+    view.places.insert(universe.all[cancellation].txid, Place::Block);
+
+    let to_first = request(&[(1, Some(6))]);
+    let to_second = request(&[(2, Some(6))]);
+    let second_payment = SendRequest { intent: Intent::Again, ..to_first.clone() };
+    assert_eq!(book.review(&view).orders_to_replace_if_possible(&to_first, None), [OrderId(1)]);
+    assert!(book.review(&view).orders_to_replace_if_possible(&second_payment, None).is_empty());
+
+    let command = Command::Begin { wish: to_first.clone(), conflicts_with: None };
+    add_attempt(&mut book, &view, command, &universe.all[correction]);
+    view.places.insert(universe.all[correction].txid, Place::Mempool);
+    assert!(book.review(&view).orders_to_replace_if_possible(&to_first, None).is_empty());
+    assert_eq!(book.review(&view).orders_to_replace_if_possible(&to_first, Some(OrderId(2))), [OrderId(1)]);
+    assert_eq!(book.review(&view).orders_to_replace_if_possible(&to_second, None), [OrderId(1)]);
+
+    view.places.insert(universe.all[cancellation].txid, Place::Final);
+    assert!(book.review(&view).orders_to_replace_if_possible(&to_second, None).is_empty());
 }

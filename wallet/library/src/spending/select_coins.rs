@@ -127,7 +127,7 @@ impl LockedWallet {
             let planned = earlier.conflicts.plan(online, synced, pricing, target, &spendable.coins);
             return planned.map_err(|error| error.with_withheld(spendable.withheld));
         };
-        let own_order = Conflicts { cancelled: Vec::new(), own: Some(agreed.order.id()) };
+        let own_order = Conflicts { own: Some(agreed.order.id()), ..Conflicts::default() };
         let planned = own_order.plan(online, synced, pricing, target, &[]);
         planned.map_err(|error| if error.lacks_funds() { agreed.refusal("they are not enough now") } else { error })
     }
@@ -146,7 +146,8 @@ impl LockedWallet {
         let payees = instruction.payees;
         let own = payees.iter().zip(&payment.amounts).filter(|(payee, _)| wallet.is_mine(&payee.address.lock));
 
-        let corrected = earlier.payments.last().copied().map(EarlierPayment::Corrected);
+        let optional = self.synced.payments_of(&earlier.conflicts.optional_met_by(&self.synced, &payment.spent));
+        let corrected = earlier.payments.last().or(optional.last()).copied().map(EarlierPayment::Corrected);
         let earlier = earlier.repeated.map(EarlierPayment::Repeated).or(corrected);
         let locks = Vec::from_iter(payees.iter().map(|payee| payee.address.lock));
 
@@ -169,7 +170,7 @@ impl LockedWallet {
 /// What earlier transactions demand of the next one. A first attempt has none of this.
 struct EarlierAttempts {
     conflicts: Conflicts,
-    /// The payments of those orders.
+    /// The payments of the orders that it must conflict with.
     payments: Vec<Txid>,
     /// The one of them that pays the same, and is made again.
     repeated: Option<Txid>,

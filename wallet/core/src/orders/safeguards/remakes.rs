@@ -5,6 +5,7 @@
 //! |---|---|
 //! | is equal, and has no purpose | until the cancellation is final |
 //! | shares a recipient | until a block has the cancellation |
+//! | is the first that shares a recipient | also until the cancellation is final, if it has a coin for that |
 //! | is a second payment (`--again`, or a click) | not at all |
 //!
 //! That also holds if the wallet has signed or seen the cancellation of a co-signer or a copy. `partial create` follows
@@ -15,7 +16,7 @@
 //! that equal payments conflict with it.
 
 use tally_primitives::hash::Txid;
-use tally_primitives::transaction::{OutPoint, Transaction};
+use tally_primitives::transaction::OutPoint;
 
 use crate::orders::graph::inputs;
 use crate::orders::{Attempt, Book, Command, Intent, Order, OrderId, Review, SendRequest, Signed, Status, Terms};
@@ -82,14 +83,42 @@ impl Review<'_> {
     /// The cancelled orders that a payment must conflict with. `existing` is its own order, unless it begins one.
     pub fn orders_to_replace(&self, request: &SendRequest, existing: Option<OrderId>) -> Vec<OrderId> {
         let own = existing.and_then(|id| self.book.order(id).ok());
-        let is_retry = own.is_some_and(|order| !order.is_cancelled && order.is_equal_to(&request.terms));
-        if is_retry || request.intent != Intent::Unstated || request.terms.recipients.is_empty() {
+        if !may_correct(request, own) {
             return Vec::new();
         }
 
         let mut orders = self.related(&request.terms).orders;
         orders.retain(|order| self.may_confirm_next(order) || self.is_repeated_by(order, request));
         orders.into_iter().map(Order::id).filter(|id| Some(*id) != existing).collect()
+    }
+
+    /// The cancelled orders that only a reorg could still pay, and that a payment corrects. It conflicts with them if it
+    /// has a coin for that, such as one that descends from the cancellation. `existing` is its own order, unless it
+    /// begins one.
+    pub fn orders_to_replace_if_possible(&self, request: &SendRequest, existing: Option<OrderId>) -> Vec<OrderId> {
+        let own = existing.and_then(|id| self.book.order(id).ok());
+
+        let mut orders = self.related(&request.terms).orders;
+        orders.retain(|order| self.is_being_cancelled(order) && !self.may_confirm_next(order));
+        orders.retain(|order| Some(order.id) != existing && !self.is_repeated_by(order, request));
+        orders.retain(|order| {
+            own.is_some_and(|own| own.replaces(order))
+                || (may_correct(request, own) && self.is_first_correction(&request.terms, order))
+        });
+        orders.into_iter().map(Order::id).collect()
+    }
+
+    /// Whether these terms pay a recipient of the cancelled order who has no payment in its place yet. A correction
+    /// that is a draft, stuck or cancelled does not count, because the owner may be making it again.
+    fn is_first_correction(&self, terms: &Terms, cancelled: &Order) -> bool {
+        let mut corrections: Vec<&Order> = self.book.orders.iter().filter(|order| order.replaces(cancelled)).collect();
+        corrections.retain(|order| {
+            let status = self.status(order);
+            !status.needs_attempt() && !status.is_stopped() && !self.is_being_cancelled(order)
+        });
+
+        let mut shared = terms.recipients.iter().filter(|recipient| cancelled.terms.pays(&recipient.to));
+        shared.any(|recipient| corrections.iter().all(|order| !order.terms.pays(&recipient.to)))
     }
 
     /// Whether a `send` makes this cancelled order again.
@@ -154,10 +183,16 @@ impl Review<'_> {
 
     /// Makes `order` take the place of the cancelled orders that its next attempt repeats or corrects.
     pub(crate) fn link_to_cancelling(&self, order: &mut Order, signed: &Signed) {
+        let coins = inputs(&signed.stored.transaction);
         let mut replaced = match &signed.command {
-            Command::Begin { wish, .. } => self.orders_to_replace(wish, None),
-            Command::Retry { wish, .. } => self.orders_to_replace(wish, Some(order.id)),
-            Command::Broadcast { .. } => self.orders_excluded_by(&signed.stored.transaction, &order.terms),
+            Command::Begin { wish, .. } => self.orders_replaced_by(wish, None, &coins),
+            Command::Retry { wish, .. } => self.orders_replaced_by(wish, Some(order.id), &coins),
+            // The coins of a finished transaction were chosen earlier or elsewhere, so it replaces only the orders that
+            // it happens to conflict with.
+            Command::Broadcast { .. } => {
+                let request = SendRequest { terms: order.terms.clone(), ..SendRequest::default() };
+                self.orders_excluded_by(&coins, &self.orders_replaced_by(&request, None, &coins))
+            }
             Command::Bump(_) | Command::Cancel(_) | Command::Fund { .. } => Vec::new(),
         };
 
@@ -165,16 +200,24 @@ impl Review<'_> {
         order.also_conflicts_with.extend(replaced);
     }
 
-    /// The coins of a finished transaction were chosen earlier or elsewhere, so it replaces only the orders that it
-    /// happens to conflict with.
-    fn orders_excluded_by(&self, transaction: &Transaction, terms: &Terms) -> Vec<OrderId> {
-        let coins = inputs(transaction);
-        let request = SendRequest { terms: terms.clone(), ..SendRequest::default() };
-
-        let mut orders = self.orders_to_replace(&request, None);
-        orders.retain(|id| self.book.order(*id).is_ok_and(|order| self.coins_that_exclude(order, &coins).is_ok()));
-        orders
+    /// The cancelled orders whose place a payment from these coins takes.
+    fn orders_replaced_by(&self, request: &SendRequest, existing: Option<OrderId>, coins: &[OutPoint]) -> Vec<OrderId> {
+        let optional = self.orders_to_replace_if_possible(request, existing);
+        [self.orders_to_replace(request, existing), self.orders_excluded_by(coins, &optional)].concat()
     }
+
+    /// Those of the `orders` that cannot be paid together with a transaction that spends these coins.
+    pub fn orders_excluded_by(&self, coins: &[OutPoint], orders: &[OrderId]) -> Vec<OrderId> {
+        let orders = orders.iter().filter_map(|id| self.book.order(*id).ok());
+        orders.filter(|order| self.coins_that_exclude(order, coins).is_ok()).map(Order::id).collect()
+    }
+}
+
+/// Whether a payment may be meant in place of a cancelled one. A second payment is not, and a retry of its `own` order
+/// takes the place of no further orders.
+fn may_correct(request: &SendRequest, own: Option<&Order>) -> bool {
+    let is_retry = own.is_some_and(|order| !order.is_cancelled && order.is_equal_to(&request.terms));
+    !is_retry && request.intent == Intent::Unstated && !request.terms.recipients.is_empty()
 }
 
 impl Book {
