@@ -53,6 +53,13 @@ impl Session {
             return;
         }
 
+        // The owner may wait for a block, which a reorg removes after the correction.
+        let fork_height = self.chain.blocks.len();
+        let has_reorg = self.chain.height_of(&original).is_none() && self.numbers.once_in(2);
+        if has_reorg {
+            self.chain.mine(1);
+        }
+
         // A purpose says that this is another payment, if a block has the first.
         let is_named = self.chain.height_of(&original).is_none() && self.numbers.once_in(3);
         let purpose = if is_named { format!("--purpose=bill-{bill}") } else { String::new() };
@@ -67,13 +74,21 @@ impl Session {
             self.send(bill, &line);
         }
 
-        // The wallet trusts a block that has the cancellation, although a reorg may undo it.
-        let coins = self.chain.inputs(&original);
-        let is_cancellation = |txid: Txid| txid != original && self.chain.inputs(&txid).contains(&coins[0]);
-        if self.chain.confirmed().any(is_cancellation) {
-            let known = &mut self.judge.bills[bill];
-            known.agreed += std::mem::take(&mut known.cancelled);
+        if has_reorg {
+            self.confirm_on_other_branch(bill, original, fork_height);
         }
+    }
+
+    /// A longer branch has the cancelled payment, and the bill's newest one too if that is possible.
+    fn confirm_on_other_branch(&mut self, bill: usize, original: Txid, fork_height: usize) {
+        self.log(&format!("# A reorg above block {fork_height} confirms {original}"));
+        let removed_blocks = self.chain.blocks.len() - fork_height;
+        self.chain.rewind(fork_height);
+
+        self.chain.relay(&[original]);
+        self.chain.mine(1);
+        self.chain.relay(self.last_sent(bill).as_slice());
+        self.chain.mine(removed_blocks);
     }
 
     pub fn cancel_and_broadcast_again(&mut self, wallet: usize) {

@@ -23,7 +23,7 @@ pub enum Action {
     CancelAndPayAgain,
     /// The same, and pays with `partial create`, `sign` and `broadcast`.
     CancelAndBroadcastAgain,
-    /// Cancels a payment, and sends another amount in its place.
+    /// Cancels a payment, and sends another amount in its place. A reorg may then undo the cancellation.
     CancelAndCorrect,
     /// A block arrives while this command asks about a new payment.
     AnswerLate(&'static str),

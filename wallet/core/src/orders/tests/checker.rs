@@ -138,6 +138,7 @@ fn each_rule_about_the_owner_is_necessary() {
         (Rule::BumpEndsNoOtherDoubt, Owner::Script),
         (Rule::RemovedIsMadeAgain, Owner::Script),
         (Rule::CorrectionConflicts, Owner::Corrector),
+        (Rule::CorrectionSpendsFromCancellation, Owner::Corrector),
         (Rule::FailedCancellationStops, Owner::Corrector),
     ];
 

@@ -65,6 +65,7 @@ pub enum Rule {
     BumpEndsNoOtherDoubt,
     RemovedIsMadeAgain,
     CorrectionConflicts,
+    CorrectionSpendsFromCancellation,
     FailedCancellationStops,
 }
 
@@ -411,10 +412,11 @@ impl Search {
 
     fn sign_with_any_coin(&mut self, process: &Process, command: &Command, bill: usize) {
         let reserved = process.book.review(&process.view).reserved();
-        for coin in self.universe.coins(&process.state.network.pool) {
-            if !reserved.contains_key(&self.universe.coin(coin)) {
-                self.sign(process.clone(), command.clone(), bill, coin);
-            }
+        let mut coins = self.universe.coins(&process.state.network.pool);
+        coins.retain(|coin| !reserved.contains_key(&self.universe.coin(*coin)));
+
+        for coin in self.preferred_coins(process, command, coins) {
+            self.sign(process.clone(), command.clone(), bill, coin);
         }
     }
 

@@ -5,7 +5,7 @@ use tally_primitives::params::Params;
 use tally_primitives::units::Amount;
 
 use super::{Bill, PAYEE, Process, Rule, Search, State};
-use crate::orders::tests::chain::{AMOUNT, Id, lock_of};
+use crate::orders::tests::chain::{AMOUNT, Id, Set, lock_of};
 use crate::orders::{Caller, Command, Event, Intent, OrderId, Recipient, SendAmount, SendRequest, Step, Terms};
 
 /// Another amount for the same recipient. The transactions of a small world all pay more than that.
@@ -70,12 +70,25 @@ impl Search {
         self.sign(process, Command::Cancel(order.id), 0, coin);
     }
 
-    /// The `send` of the corrected payment. The wallet trusts a block that has the cancellation, although a reorg may undo
-    /// it. So the owner pays before that block, or once it is final.
+    /// Stands in for the coin selection. After a block has a cancellation, a correction takes one of the `coins` that
+    /// exclude the cancelled payment, if there are any.
+    pub(super) fn preferred_coins(&self, process: &Process, command: &Command, coins: Set) -> Set {
+        let review = process.book.review(&process.view);
+        let cancelled = match command {
+            _ if self.is_off(Rule::CorrectionSpendsFromCancellation) => return coins,
+            Command::Begin { wish, .. } => review.orders_to_replace_if_possible(wish, None),
+            Command::Retry { order, wish } => review.orders_to_replace_if_possible(wish, Some(*order)),
+            _ => return coins,
+        };
+
+        let mut preferred = coins.clone();
+        preferred.retain(|coin| review.orders_excluded_by(&[self.universe.coin(*coin)], &cancelled) == cancelled);
+        if preferred.is_empty() { coins } else { preferred }
+    }
+
+    /// The `send` of the corrected payment.
     pub(super) fn correct(&mut self, state: &State) {
-        let is_cancellation = |id: &Id| self.universe.all[*id].payee.is_none();
-        if state.bills[0] == Bill::Reported || state.network.chain.difference(&state.network.last).any(is_cancellation)
-        {
+        if state.bills[0] == Bill::Reported {
             return;
         }
 
