@@ -27,7 +27,7 @@ use tally_node_store::snapshot::{self, Head, SnapshotError};
 use tally_node_store::{
     Decision, Inspection, LockedDirectory, Occasion, OpenError, Opened, SecondStore, Store, StoreConfig,
 };
-use tally_primitives::hash::{BlockHash, SetDigest};
+use tally_primitives::hash::{BlockHash, SetDigest, Txid};
 use tally_primitives::units::{Amount, Height};
 use tally_process::system::close_new_files;
 use tally_process::{lines, shell, signals, system_manager};
@@ -35,6 +35,7 @@ use tally_process::{lines, shell, signals, system_manager};
 use super::config::Location;
 use super::config::settings::{LocationArgs, StoreArgs};
 use super::{Bar, print_json, print_text, start_for_command};
+use crate::driver::background::saved_txids;
 use crate::machine::{self, CommandError, Result, clock};
 
 /// Opens the store, and connects the blocks that it has not connected: the newest if a node was killed, or all if its
@@ -277,6 +278,9 @@ struct Checked {
     valid_height: Option<Height>,
     /// With `--rules`: the first block that breaks a rule.
     invalid_block: Option<InvalidBlock>,
+    /// The transactions of the saved mempool. A local testnet records them when it goes back.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mempool: Vec<Txid>,
     /// What to do about a problem that is not damage.
     #[serde(skip)]
     hint: Option<String>,
@@ -305,10 +309,11 @@ pub fn check_store(args: &CheckArgs) -> Result<()> {
     let _owner = act_as_owner(location.data_dir());
     remove_copies_when_interrupted();
 
-    let outcome =
+    let mut outcome =
         if args.repair { check(&location.store, &location, args, &bar)? } else { check_only(&location, args, &bar)? };
     bar.clear();
     if args.json {
+        outcome.mempool = saved_txids(location.data_dir(), location.params.genesis_hash());
         print_json(&outcome)?;
     } else if outcome.ok {
         // A check that fails has counted nothing, and its zeros would look like an empty store.

@@ -27,7 +27,7 @@ use tally_node_store::system::refusal::refusal_to_read;
 use tally_node_store::{DELAY, Store};
 use tally_primitives::encode;
 use tally_primitives::filter::BlockFilter;
-use tally_primitives::hash::{BlockHash, Wtxid};
+use tally_primitives::hash::{BlockHash, Txid, Wtxid};
 use tally_primitives::params::Params;
 use tally_primitives::transaction::MAX_ENCODED_SIZE;
 use tally_primitives::units::{Height, Timestamp};
@@ -457,6 +457,19 @@ impl MempoolReader {
         }
         encode::decode(&payload, MAX_RECORD_BYTES).map_err(|error| error.to_string())
     }
+}
+
+/// The transactions that a node with this data directory loads at its next start. It ignores a damaged file.
+pub(crate) fn saved_txids(directory: &Path, genesis: BlockHash) -> Vec<Txid> {
+    let mut txids = Vec::new();
+    let Ok(Some(mut reader)) = MempoolReader::open(&directory.join(MEMPOOL_FILE), genesis) else { return txids };
+
+    while let Ok(page) = reader.next(COPIED_AT_A_TIME)
+        && !page.is_empty()
+    {
+        txids.extend(page.iter().map(|kept| kept.transaction.txid()));
+    }
+    txids
 }
 
 fn cut_short(error: &io::Error) -> String {

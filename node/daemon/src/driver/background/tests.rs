@@ -9,7 +9,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::units::Height;
 use tempfile::TempDir;
 
-use super::{MempoolReader, MempoolWriter, restore_now};
+use super::{MempoolReader, MempoolWriter, restore_now, saved_txids};
 
 fn transactions() -> Vec<KeptTransaction> {
     let params = params();
@@ -48,6 +48,17 @@ fn what_is_written_is_read() {
     let path = write(&directory, &[]);
     assert!(MempoolReader::open(&path, genesis()).unwrap().expect("it is there").next(1).unwrap().is_empty());
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1, "nothing else is left behind");
+}
+
+#[test]
+fn a_saved_mempool_names_its_txids() {
+    let directory = TempDir::new().unwrap();
+    assert!(saved_txids(directory.path(), genesis()).is_empty());
+
+    let all = transactions();
+    write(&directory, &all);
+    let txids = Vec::from_iter(all.iter().map(|kept| kept.transaction.txid()));
+    assert_eq!(saved_txids(directory.path(), genesis()), txids);
 }
 
 /// A node that stops early adds what has come to the file that it has not loaded.
