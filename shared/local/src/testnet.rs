@@ -22,7 +22,7 @@ use tally_process::{arguments, shell};
 use tally_rpc::auth::COOKIE_FILE;
 use tally_rpc::node_file::{NODE_FILE, NodeFile};
 
-pub use chain::{CHAIN_FILE, Chain};
+pub use chain::{CHAIN_FILE, Chain, RestoredNodes};
 pub use trust::{Untrusted, check, check_node_settings};
 
 /// The value of `--network` that means the local testnet.

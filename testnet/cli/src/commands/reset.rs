@@ -77,7 +77,7 @@ pub fn run(args: &ResetArgs) -> Result<(), Error> {
     }
     let params = network::with_money(params, &layout, &programs.wallet, [&settings.alice, &settings.bob])?;
     // If this is interrupted, the next `up` starts either the old chain from its genesis block or the new one.
-    network::renew_chain_id(&layout, Vec::new())?;
+    network::renew_chain_id(&layout)?;
     delete_nodes(&layout)?;
     files::replace(&layout.network_file(), &params.to_toml())?;
     settings.clock_ahead_seconds = 0;

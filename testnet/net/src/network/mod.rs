@@ -16,7 +16,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tally_local::testnet::Chain;
+use tally_local::testnet::{Chain, RestoredNodes};
 use tally_primitives::address::Address;
 use tally_primitives::params::{ChainId, Params};
 use tally_primitives::units::Amount;
@@ -106,9 +106,14 @@ pub fn create(layout: &Layout, wallet: &Program, params: Params, size: NetworkSi
 }
 
 /// Gives the chain in this directory a new id, so that those who remember the old chain forget it. No node may run.
-pub fn renew_chain_id(layout: &Layout, restored_wallets: Vec<String>) -> Result<(), Error> {
+pub fn renew_chain_id(layout: &Layout) -> Result<(), Error> {
+    save_json(&layout.chain(), &new_chain()?)
+}
+
+fn new_chain() -> Result<Chain, Error> {
     let number = getrandom::u64().map_err(Error::system("get random numbers"))?;
-    save_json(&layout.chain(), &Chain { id: ChainId(format!("{number:016x}")), restored_wallets })
+    let id = ChainId(format!("{number:016x}"));
+    Ok(Chain { id, restored_wallets: Vec::new(), restored_nodes: RestoredNodes::default() })
 }
 
 /// The same rules with a genesis block that pays everybody's first money: to alice and bob, and to people that

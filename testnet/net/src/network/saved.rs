@@ -34,9 +34,10 @@ use tally_testnet_core::topology::node_name;
 use tar::{Builder, Entry, Header, HeaderMode};
 
 use self::staging::{RESTORING, Staging, UNPACKING, Unpacked};
+use self::stores::check_stores;
 use super::leftovers::DELETING;
 use super::people::{self, parse_name};
-use super::{MAX_DELAY, MAX_RATE, Settings, leftovers, rules, since_epoch, wallets};
+use super::{MAX_DELAY, MAX_RATE, Program, Settings, leftovers, rules, since_epoch, wallets};
 use crate::files::node_files::{self, Handling};
 use crate::files::{self, ATTACKER, Error, FIRST_OWNERS, Kind, Layout};
 
@@ -313,9 +314,18 @@ pub(crate) fn refuse_unless_empty(layout: &Layout) -> Result<(), Error> {
 
 /// Puts a saved network into its new directory, which must be empty and locked. Everything is unpacked and checked
 /// first, as for a restore.
-pub fn unpack(path: &Path, layout: &Layout, go_on: impl Fn() -> Result<(), Error>) -> Result<(), Error> {
+pub fn unpack(
+    path: &Path,
+    layout: &Layout,
+    node: &Program,
+    go_on: impl Fn() -> Result<(), Error>,
+) -> Result<(), Error> {
     let unpacked = Unpacked::new(layout)?;
-    unpack_into(path, &unpacked, go_on)?;
+    unpack_into(path, &unpacked, &go_on)?;
+
+    // No old state is lost here, so a damaged store is left to its node, which reports it when it starts.
+    check_stores(&unpacked, node)?;
+    go_on()?;
 
     unpacked.sync()?;
     unpacked.commit(&[])?;

@@ -88,7 +88,7 @@ impl Testnet {
         let layout = claim.layout().clone();
 
         if let Some(file) = &options.from {
-            unpack(file, &layout, interrupts)?;
+            unpack(file, &layout, &programs, interrupts)?;
         }
         stop_earlier_nodes(&layout, note)?;
         let programs = programs.keep(layout.programs());
@@ -163,7 +163,7 @@ fn prepare(
     layout.check()?;
     rules::save_old(layout)?;
     if Chain::in_directory(layout.dir()).is_none() {
-        network::renew_chain_id(layout, Vec::new())?;
+        network::renew_chain_id(layout)?;
     }
 
     let plans = plans(layout, &settings, programs, options)?;
@@ -216,10 +216,11 @@ fn usual_speed(params: &Params, settings: &Settings, options: &Options) -> f64 {
 }
 
 /// Puts a saved network into the directory.
-fn unpack(file: &Path, layout: &Layout, interrupts: &Interrupts) -> Result<(), Error> {
+fn unpack(file: &Path, layout: &Layout, programs: &Programs, interrupts: &Interrupts) -> Result<(), Error> {
     // Another `up` may have made a network before we had the lock.
     saved::refuse_unless_empty(layout)?;
-    saved::unpack(file, layout, || interrupts.pause(Duration::ZERO)).inspect_err(|_| drop(delete_all(layout)))
+    saved::unpack(file, layout, &programs.node, || interrupts.pause(Duration::ZERO))
+        .inspect_err(|_| drop(delete_all(layout)))
 }
 
 /// Stops nodes that an earlier `up` left behind because it was killed.

@@ -15,7 +15,7 @@ use tally_process::{shell, threads};
 
 use super::staging::{Staging, Unpacked};
 use super::stores::check_stores;
-use super::{Conditions, is_node, replacement, unpack_into};
+use super::{Conditions, is_node, not_saved, replacement, unpack_into};
 use crate::files::node_files::{self, Handling};
 use crate::files::{self, Error, FIRST_OWNERS, Kind, Layout};
 use crate::network::{Program, Settings, Wallet, people, rules, wallets};
@@ -31,7 +31,9 @@ pub fn unpack(file: &Path, layout: &Layout, node: &Program) -> Result<Unpacked, 
     require_same_genesis(file, layout, &Layout::open(Some(&unpacked.files()))?)?;
     // Its network file may name other machines.
     layout.check()?;
-    check_stores(file, &unpacked, node)?;
+    if let Some(problem) = check_stores(&unpacked, node)? {
+        return Err(not_saved(file, problem));
+    }
 
     unpacked.sync()?;
     Ok(unpacked)

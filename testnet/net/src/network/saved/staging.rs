@@ -9,12 +9,13 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use tally_local::testnet::Chain;
 use tally_process::files::{list_directory, sync_name};
 use tally_process::system::replace_file;
 
 use super::is_node;
 use crate::files::{self, Error, Layout};
-use crate::network::{renew_chain_id, wallets};
+use crate::network::{new_chain, wallets};
 
 /// In the network's directory, and in those of its nodes. What a crash leaves there is removed by the next `up`.
 pub(crate) const UNPACKING: &str = "saved-network.unpacking";
@@ -27,6 +28,7 @@ pub(super) const FILES: &str = "files";
 pub(super) const CONDITIONS: &str = "conditions.json";
 pub(super) const OBSOLETE: &str = "obsolete.json";
 pub(super) const NODE_PARTS: &str = "nodes.json";
+const RESTORED_NODES: &str = "restored-nodes.json";
 
 /// Where the files of one saved network are unpacked.
 #[derive(Debug)]
@@ -59,6 +61,11 @@ impl Staging {
 
     pub(super) fn conditions(&self) -> PathBuf {
         self.directory().join(CONDITIONS)
+    }
+
+    /// Has a [`RestoredNodes`](tally_local::testnet::RestoredNodes) once the stores are checked.
+    pub(super) fn restored_nodes(&self) -> PathBuf {
+        self.directory().join(RESTORED_NODES)
     }
 
     /// Where to unpack the file that has this path in the network's directory.
@@ -107,7 +114,8 @@ impl Staging {
     pub(super) fn commit(&self, obsolete: &[PathBuf]) -> Result<(), Error> {
         let saved = Layout::open(Some(&self.files()))?;
         let restored_wallets = wallets::owners(&saved)?.iter().map(|owner| format!("{owner}.wallet")).collect();
-        renew_chain_id(&saved, restored_wallets)?;
+        let restored_nodes = files::json_in(&self.restored_nodes()).unwrap_or_default();
+        files::save_json(&saved.chain(), &Chain { restored_wallets, restored_nodes, ..new_chain()? })?;
 
         let unpacked = self.directory();
         files::save_json(&unpacked.join(OBSOLETE), &obsolete)?;

@@ -1,7 +1,7 @@
 use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -10,9 +10,14 @@ use tar::{Archive, Builder, EntryType, Header};
 
 use super::{
     Conditions, FORMAT, HEAD, append_file, belongs, date, may_be_contract, refuse_to_replace, refuse_unless_empty,
-    unpack,
 };
 use crate::files::{Error, Kind, Layout};
+use crate::network::Program;
+
+/// The files of these tests are refused before a node checks them.
+fn unpack(path: &Path, layout: &Layout, go_on: impl Fn() -> Result<(), Error>) -> Result<(), Error> {
+    super::unpack(path, layout, &Program::from(PathBuf::from("/nonexistent/node")), go_on)
+}
 
 fn head(format: u32) -> String {
     format!(r#"{{"format":{format},"program":"9.9.9","date":1,"cut":[],"hashrates":[],"speed":1.0}}"#)

@@ -1,10 +1,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tally_local::testnet::Chain;
+use tally_local::testnet::{Chain, RestoredNodes};
+use tally_primitives::hash::{BlockHash, Txid};
+use tally_process::files::MAX_SMALL_BYTES;
 
 use super::{FILES, UNPACKING, directory, finish};
-use crate::files::Layout;
+use crate::files::{Layout, save_json};
 use crate::network::saved::staging::Unpacked;
 
 fn write(path: &Path, content: &str) {
@@ -103,4 +105,23 @@ fn the_chain_gets_its_id_with_its_files() {
 
     finish(&layout).unwrap();
     assert_eq!(Chain::in_directory(layout.dir()).unwrap().restored_wallets, ["alice.wallet"]);
+}
+
+#[test]
+fn a_large_mempool_is_recorded_beside_the_id() {
+    let txid = |number: u64| {
+        let mut bytes = [0; 32];
+        bytes[..8].copy_from_slice(&number.to_be_bytes());
+        Txid::from_bytes(bytes)
+    };
+    let mempools = (0..MAX_SMALL_BYTES / 64).map(txid).collect();
+    let restored = RestoredNodes { tips: [BlockHash::from_bytes([1; 32])].into(), mempools };
+
+    let dir = tempfile::tempdir().unwrap();
+    let (layout, unpacked) = unpacked(dir.path());
+    save_json(&unpacked.restored_nodes(), &restored).unwrap();
+    unpacked.commit(&[]).unwrap();
+    finish(&layout).unwrap();
+
+    assert_eq!(Chain::in_directory(layout.dir()).unwrap().restored_nodes, restored);
 }
