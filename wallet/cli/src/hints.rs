@@ -225,6 +225,10 @@ fn order_hint_for(error: &WalletError) -> Option<Hint> {
             "ask a node that has all blocks; if you are sure that it is unpaid, run {}",
             quoted(RetryAnyway(*order))
         )),
+        WalletError::MaybeUndone { silent_nodes } => Hint::new(format!(
+            "try again when all nodes answer; if {node} is down, `testnet start {node}` starts it",
+            node = silent_nodes.first()?
+        )),
         WalletError::BeyondAgreement { order, .. } => Hint::new(format!(
             "if its coin is frozen or comes from another stuck order, fix that first. To pay with other coins, end \
              the order with {}, and make a new one",

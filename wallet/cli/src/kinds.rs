@@ -250,7 +250,7 @@ fn of_wallet(error: &WalletError) -> Kind {
         StateFile(StateFileError::Invalid { .. } | StateFileError::NewerVersion { .. }) => Kind::FileDamaged,
         StateFile(StateFileError::Unreadable { .. }) => Kind::Io,
         Order(error) => of_order(error),
-        Undecided { .. } | StillCancelling { .. } | CannotTell { .. } => Kind::MayPayTwice,
+        Undecided { .. } | StillCancelling { .. } | CannotTell { .. } | MaybeUndone { .. } => Kind::MayPayTwice,
         ForeignOrder { .. } => Kind::UnknownOrder,
         BeyondAgreement { .. } => Kind::OrderUnsuitable,
         FeeAboveOrderLimit { .. } | FeeAboveReceived { .. } => Kind::FeeTooHigh,

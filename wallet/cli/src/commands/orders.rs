@@ -35,7 +35,8 @@ Statuses:
   cancelling  you have cancelled it; it may still confirm
   cancelled   you have cancelled it, and it cannot confirm
   abandoned   you have ended it; it may still confirm
-  unknown     this wallet cannot tell; light mode does not see the coins of policies
+  unknown     this wallet cannot tell: light mode does not see the coins of policies, or the local testnet has gone
+              back and a node does not answer
 
 If an order is in doubt, an equal `send` may mean that order.")]
 pub struct OrdersArgs {
@@ -132,8 +133,13 @@ fn newest_receipts(
             Vec::new()
         }),
     };
-    let review = synced.review();
+    receipts.retain(|receipt| !synced.book().has_forgotten(receipt));
     receipts.extend_from_slice(synced.book().receipts());
+    for receipt in receipts.iter_mut().filter(|receipt| synced.book().is_receipt_unchecked(receipt)) {
+        receipt.status = Status::Unknown;
+    }
+
+    let review = synced.review();
     receipts.extend(synced.book().orders().iter().filter_map(|order| review.receipt(order)));
     receipts.reverse();
 
@@ -160,7 +166,8 @@ fn show(
         .order
         .and_then(|id| synced.book().order(id).ok())
         .filter(|order| order.attempt(&receipt.txid).is_some());
-    let is_in_book = open.is_some() || synced.book().receipts().contains(&receipt);
+    let is_same = |stored: &Receipt| stored.order == receipt.order && stored.txid == receipt.txid;
+    let is_in_book = open.is_some() || synced.book().receipts().iter().any(is_same);
     let reference = receipt.order.filter(|_| is_in_book).map(|id| synced.book().reference(id));
     let Receipt { order, purpose, status, txid, fee, time, pays_otherwise, doubt, .. } =
         open.and_then(|order| review.receipt(order)).unwrap_or(receipt);

@@ -3,6 +3,9 @@
 //!
 //! The testnet can also go forward again, to a later saved state. So an order with a purpose is only put aside. If the
 //! network has one of its transactions again, it returns, and its purpose is not paid twice.
+//!
+//! A node that does not answer may have any of the missing transactions. Their orders are then *unchecked*: the wallet
+//! neither forgets them nor calls them paid, and searches again with each command.
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -18,11 +21,32 @@ use crate::label::Label;
 /// What the nodes of a testnet have after it has gone back.
 #[derive(Clone, Debug, Default)]
 pub struct Survivors {
-    /// In a chain or a mempool: the wallet's own history, and those of [`Book::all_txids`].
+    /// In a chain or a mempool, now or when the network was restored: the wallet's own history, and those of
+    /// [`Book::all_txids`].
     pub txids: BTreeSet<Txid>,
-    /// Whether every node has answered, and has all history. Only then is a missing transaction known to be undone.
-    pub is_complete: bool,
+    /// Whether the nodes that have answered have all history. Otherwise no missing transaction is known to be undone.
+    pub has_all_history: bool,
+    /// The names of the nodes that have not answered.
+    pub silent_nodes: Vec<String>,
     pub tip: Height,
+}
+
+/// What going back may have undone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+struct Unchecked {
+    orders: BTreeSet<OrderId>,
+    /// The transactions from before that no search has found.
+    txids: BTreeSet<Txid>,
+    /// The nodes that have not answered the last search.
+    silent_nodes: Vec<String>,
+}
+
+/// What going back has not undone: a search has found it, or it came later.
+struct Kept {
+    /// For the finished orders of which the book has no whole txid.
+    orders: BTreeSet<OrderId>,
+    txids: BTreeSet<Txid>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +58,9 @@ pub(super) struct Forgotten {
     graph: Graph,
     /// The finished orders with a purpose.
     receipts: Vec<Receipt>,
+    /// Only while a node is silent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unchecked: Option<Unchecked>,
 }
 
 impl Forgotten {
@@ -48,7 +75,11 @@ impl Book {
         self.chain.as_ref()
     }
 
+    /// A new chain ends the search in the old one.
     pub fn note_chain(&mut self, chain: ChainId) {
+        if self.chain.as_ref() != Some(&chain) {
+            self.forgotten.unchecked = None;
+        }
         self.chain = Some(chain);
     }
 
@@ -63,21 +94,63 @@ impl Book {
     pub fn go_back(&mut self, survivors: &Survivors, archived: &[Receipt]) -> Vec<OrderRef> {
         self.highest_tip = Some(survivors.tip);
 
-        let mut forgotten = Vec::new();
-        if survivors.is_complete {
-            forgotten.extend(self.forget_open(&survivors.txids));
-            forgotten.extend(self.forget_finished(&survivors.txids, archived));
-            forgotten.sort_by_key(|order| order.id());
-            forgotten.dedup_by_key(|order| order.id());
-            self.forgotten.ids.extend(forgotten.iter().map(|order| order.id()));
-        }
-        self.recall(&survivors.txids);
+        let all = Unchecked { orders: self.all_ids(), txids: self.all_txids(archived), silent_nodes: Vec::new() };
+        let forgotten = self.check(all, survivors, archived);
 
         // Later payments are found by their height.
         for order in &mut self.orders {
             order.height = order.height.min(Some(survivors.tip));
         }
-        self.hold_undone(&survivors.txids);
+        forgotten
+    }
+
+    /// Continues [`Book::go_back`] with a new search for the [unchecked transactions](Book::unchecked_txids). Returns
+    /// the orders that it forgets.
+    pub fn go_back_further(&mut self, survivors: &Survivors, archived: &[Receipt]) -> Vec<OrderRef> {
+        let Some(mut unchecked) = self.forgotten.unchecked.take() else { return Vec::new() };
+
+        // The owner has ended the hold of these, so they belong to the new chain.
+        let is_released =
+            |txid: &Txid| self.graph.contains(txid) && !self.holds.contains_key(txid) && !self.is_left_alone(txid);
+        unchecked.txids.retain(|txid| !is_released(txid));
+
+        self.check(unchecked, survivors, archived)
+    }
+
+    /// Forgets the orders that a search has not found, or leaves them unchecked if a node was silent.
+    fn check(&mut self, unchecked: Unchecked, survivors: &Survivors, archived: &[Receipt]) -> Vec<OrderRef> {
+        let missing = &unchecked.txids - &survivors.txids;
+        let known = &self.all_txids(archived) | &survivors.txids;
+        let kept = Kept { orders: &self.all_ids() - &unchecked.orders, txids: &known - &missing };
+
+        let mut forgotten = Vec::new();
+        self.forgotten.unchecked = None;
+        if survivors.has_all_history && survivors.silent_nodes.is_empty() {
+            forgotten = self.forget_undone(&kept, archived);
+        } else if survivors.has_all_history {
+            let orders = BTreeSet::from_iter(self.clone().forget_undone(&kept, archived).into_iter().map(OrderRef::id));
+            if !orders.is_empty() || !missing.is_empty() {
+                let silent_nodes = survivors.silent_nodes.clone();
+                self.forgotten.unchecked = Some(Unchecked { orders, txids: missing, silent_nodes });
+            }
+        }
+
+        self.recall(&survivors.txids);
+        self.hold_undone(&kept.txids);
+        forgotten
+    }
+
+    fn all_ids(&self) -> BTreeSet<OrderId> {
+        (1..=self.last_id.0).map(OrderId).collect()
+    }
+
+    fn forget_undone(&mut self, kept: &Kept, archived: &[Receipt]) -> Vec<OrderRef> {
+        let mut forgotten = self.forget_open(&kept.txids);
+        forgotten.extend(self.forget_finished(kept, archived));
+        forgotten.sort_by_key(|order| order.id());
+        forgotten.dedup_by_key(|order| order.id());
+
+        self.forgotten.ids.extend(forgotten.iter().map(|order| order.id()));
         forgotten
     }
 
@@ -96,13 +169,13 @@ impl Book {
         references
     }
 
-    fn forget_finished(&mut self, survivors: &BTreeSet<Txid>, archived: &[Receipt]) -> Vec<OrderRef> {
+    fn forget_finished(&mut self, kept: &Kept, archived: &[Receipt]) -> Vec<OrderRef> {
         let archived = Vec::from_iter(archived.iter().filter(|receipt| !self.has_forgotten(receipt)).cloned());
-        let is_undone = |receipt: &Receipt| receipt.txids().all(|txid| !survivors.contains(&txid));
+        let is_undone = |receipt: &Receipt| receipt.txids().all(|txid| !kept.txids.contains(&txid));
 
         let surviving = self.receipts.iter().chain(&archived).filter(|receipt| !is_undone(receipt));
         let surviving: BTreeSet<OrderId> = surviving.filter_map(|receipt| receipt.order).collect();
-        let mut references = self.outcomes.remove_all_but(&surviving, survivors);
+        let mut references = self.outcomes.remove_all_but(&(&surviving | &kept.orders), &kept.txids);
 
         let mut undone: Vec<Receipt> = self.receipts.extract_if(.., |receipt| is_undone(receipt)).collect();
         undone.extend(archived.into_iter().filter(is_undone));
@@ -113,17 +186,58 @@ impl Book {
     }
 
     /// What is left of the undone transactions must not be sent: the attempts of orders that stay, and their ancestors.
-    /// A contract decides about its funding itself.
     fn hold_undone(&mut self, survivors: &BTreeSet<Txid>) {
-        let is_left_alone = |txid: &Txid| {
-            let is_draft = |order: &Order| order.attempt(txid).is_some_and(Attempt::is_draft);
-            self.order_with(txid).is_some_and(|order| order.contract.is_some() || is_draft(order))
-        };
-        let undone = self.graph.0.keys().filter(|txid| !survivors.contains(txid) && !is_left_alone(txid));
+        let undone = self.graph.0.keys().filter(|txid| !survivors.contains(txid) && !self.is_left_alone(txid));
 
         for txid in Vec::from_iter(undone.copied()) {
             self.hold_without_rival(txid);
         }
+    }
+
+    /// The wallet sends no draft, and a contract decides about its funding itself.
+    fn is_left_alone(&self, txid: &Txid) -> bool {
+        let is_draft = |order: &Order| order.attempt(txid).is_some_and(Attempt::is_draft);
+        self.order_with(txid).is_some_and(|order| order.contract.is_some() || is_draft(order))
+    }
+
+    /// The transactions that the wallet still searches for. `None` if it waits for no node.
+    pub fn unchecked_txids(&self) -> Option<&BTreeSet<Txid>> {
+        self.forgotten.unchecked.as_ref().map(|unchecked| &unchecked.txids)
+    }
+
+    /// The nodes that must answer before the wallet knows what was undone.
+    pub fn silent_nodes(&self) -> Vec<String> {
+        self.forgotten.unchecked.as_ref().map(|unchecked| unchecked.silent_nodes.clone()).unwrap_or_default()
+    }
+
+    /// Whether only a silent node keeps the wallet from forgetting this order.
+    pub fn is_unchecked(&self, id: OrderId) -> bool {
+        self.forgotten.unchecked.as_ref().is_some_and(|unchecked| unchecked.orders.contains(&id))
+    }
+
+    /// [`Book::is_unchecked`] for a finished order, which may have no number.
+    pub fn is_receipt_unchecked(&self, receipt: &Receipt) -> bool {
+        self.unchecked_txids().is_some_and(|missing| receipt.txids().all(|txid| missing.contains(&txid)))
+    }
+
+    /// Whether it depends on a silent node if this purpose is used or free. That node may also have the payment of a
+    /// purpose that the wallet has forgotten earlier.
+    pub fn is_purpose_unchecked(&self, purpose: &Label, archived: &[Receipt]) -> bool {
+        if self.forgotten.unchecked.is_none() {
+            return false;
+        }
+        let wanted = Some(purpose.normalised());
+        let has_purpose = |other: &Option<Label>| other.as_ref().map(Label::normalised) == wanted;
+
+        let open = Vec::from_iter(self.orders.iter().filter(|order| has_purpose(&order.purpose)));
+        let finished = Vec::from_iter(self.receipts.iter().chain(archived).filter(|one| has_purpose(&one.purpose)));
+        if open.is_empty() && finished.is_empty() {
+            return self.forgotten.orders.iter().any(|order| has_purpose(&order.purpose))
+                || self.forgotten.receipts.iter().any(|receipt| has_purpose(&receipt.purpose));
+        }
+
+        open.iter().any(|order| self.is_unchecked(order.id))
+            || finished.iter().any(|receipt| self.is_receipt_unchecked(receipt))
     }
 
     /// The transactions with which a forgotten purpose would be used again.

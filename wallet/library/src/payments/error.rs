@@ -45,6 +45,13 @@ pub enum WalletError {
         order.id()
     )]
     CannotTell { order: OrderRef, spot: BlindSpot },
+    /// The order, or the one with the purpose, [is unchecked](tally_wallet_core::orders::Book::is_unchecked).
+    #[error(
+        "the local testnet has gone back, and the wallet cannot tell whether that has undone the order, because it \
+         has no answer from {}: nothing was sent",
+        silent_nodes.join(" and ")
+    )]
+    MaybeUndone { silent_nodes: Vec<String> },
     #[error("order {} may spend only the coins that you agreed to, and {problem}: nothing was sent", order.id())]
     BeyondAgreement { order: OrderRef, problem: &'static str },
     #[error("the fee would be {fee} TALLY, but you have limited the fee of order {order} to {limit}")]

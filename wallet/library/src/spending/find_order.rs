@@ -47,10 +47,18 @@ impl LockedWallet {
         let request = instruction.to_request(self)?;
         let caller = self.caller();
 
-        let archived = match &request.purpose {
-            Some(purpose) => self.online.wallet.archived_receipts(Some(purpose))?,
-            None => Vec::new(),
-        };
+        let mut archived = Vec::new();
+        if let Some(purpose) = &request.purpose {
+            let book = self.synced.book();
+            archived = self.online.wallet.archived_receipts(Some(purpose))?;
+            // The sync of a dry run or of a pinned node has not stored what it has forgotten.
+            archived.retain(|receipt| !book.has_forgotten(receipt));
+
+            if book.is_purpose_unchecked(purpose, &archived) {
+                return Err(WalletError::MaybeUndone { silent_nodes: book.silent_nodes() });
+            }
+        }
+
         let step = self.synced.review().send(&request, &instruction.coins, &caller, &archived);
         self.found_by(step, &caller)
     }
@@ -71,6 +79,12 @@ impl LockedWallet {
     }
 
     pub(super) fn found_by(&self, step: Result<Step, OrderError>, caller: &Caller) -> Result<FoundOrder> {
+        // Only the stored outcome says that a finished order is paid. The status of an open one comes from the node.
+        let book = self.synced.book();
+        if reported_order(&step).is_some_and(|id| book.is_unchecked(id) && book.order(id).is_err()) {
+            return Err(WalletError::MaybeUndone { silent_nodes: book.silent_nodes() });
+        }
+
         match step {
             Ok(Step::Begin { conflicts_with }) => Ok(FoundOrder::ToPay(UnpaidOrder::New { conflicts_with })),
             Ok(Step::Sign(order)) => self.unless_blind(order, caller),
@@ -92,6 +106,17 @@ impl LockedWallet {
             Some(spot) if caller.can_be_asked => Ok(FoundOrder::Question(Question::CannotTell { order: id, spot })),
             Some(spot) => Err(WalletError::CannotTell { order: order.reference(), spot }),
         }
+    }
+}
+
+/// The earlier order whose status the owner would learn from this step.
+fn reported_order(step: &Result<Step, OrderError>) -> Option<OrderId> {
+    match step {
+        Ok(Step::Report(receipt)) => receipt.order,
+        Err(
+            OrderError::Finished { order } | OrderError::Ambiguous { order, .. } | OrderError::PaidAfterAll { order },
+        ) => Some(*order),
+        _ => None,
     }
 }
 

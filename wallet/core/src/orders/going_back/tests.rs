@@ -1,10 +1,12 @@
 use std::slice;
 
 use tally_primitives::hash::Txid;
+use tally_primitives::params::ChainId;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Height;
 
 use super::Survivors;
+use crate::label::Label;
 use crate::orders::{Attempt, Book, Order, OrderError, OrderId, Place, Receipt, Stage, Status, Terms, View};
 use crate::policies::UnixTime;
 
@@ -29,8 +31,12 @@ fn add_order(book: &mut Book, numbers: &[u32], stage: Stage, change: impl FnOnce
     book.put(order);
 }
 
+fn rent() -> Label {
+    "rent".parse().unwrap()
+}
+
 fn for_rent(order: &mut Order) {
-    order.purpose = "rent".parse().ok();
+    order.purpose = Some(rent());
 }
 
 /// A book whose only order is finished: transaction 2 has replaced 1, and is final.
@@ -45,7 +51,13 @@ fn settled(change: impl FnOnce(&mut Order)) -> Book {
 }
 
 fn network_with(numbers: &[u32]) -> Survivors {
-    Survivors { txids: numbers.iter().copied().map(txid).collect(), is_complete: true, tip: Height::new(5) }
+    let txids = numbers.iter().copied().map(txid).collect();
+    Survivors { txids, has_all_history: true, silent_nodes: Vec::new(), tip: Height::new(5) }
+}
+
+/// The answer of the other nodes while node-2 is silent.
+fn others_with(numbers: &[u32]) -> Survivors {
+    Survivors { silent_nodes: vec!["node-2".to_owned()], ..network_with(numbers) }
 }
 
 #[test]
@@ -90,10 +102,101 @@ fn a_replaced_attempt_keeps_its_purpose_used() {
 }
 
 #[test]
-fn in_doubt_a_finished_order_keeps_its_purpose() {
+fn without_history_a_finished_order_keeps_its_purpose() {
     let mut book = settled(for_rent);
-    assert_eq!(book.go_back(&Survivors { is_complete: false, ..network_with(&[]) }, &[]), []);
+    assert_eq!(book.go_back(&Survivors { has_all_history: false, ..others_with(&[]) }, &[]), []);
     assert_eq!(book.receipts().len(), 1);
+    assert_eq!(book.unchecked_txids(), None);
+}
+
+/// Tries each kind of order with every sequence of three searches. A kill can remove its payment between two of them.
+#[test]
+fn only_a_complete_search_forgets_an_order() {
+    let mut open = Book::default();
+    add_order(&mut open, &[1, 2], Stage::Accepted, for_rent);
+    let searches = [network_with(&[]), network_with(&[2]), others_with(&[]), others_with(&[2])];
+
+    for book in [open, settled(for_rent), settled(|_| ())] {
+        for first in &searches {
+            for second in &searches {
+                for third in &searches {
+                    check_searches(book.clone(), [first, second, third]);
+                }
+            }
+        }
+    }
+}
+
+/// The first search that finds the payment, or that all nodes answer, decides.
+fn check_searches(mut book: Book, searches: [&Survivors; 3]) {
+    let has_purpose = !book.orders().is_empty() || !book.receipts().is_empty();
+    let mut is_decided = false;
+
+    for (index, search) in searches.into_iter().enumerate() {
+        let forgotten = if index == 0 { book.go_back(search, &[]) } else { book.go_back_further(search, &[]) };
+        let is_found = search.txids.contains(&txid(2));
+        let is_complete = search.silent_nodes.is_empty();
+        assert_eq!(forgotten.len(), usize::from(!is_decided && !is_found && is_complete), "{searches:?}");
+
+        is_decided |= is_found || is_complete;
+        assert_eq!(book.is_unchecked(FIRST), !is_decided, "{searches:?}");
+        assert_eq!(book.is_purpose_unchecked(&rent(), &[]), has_purpose && !is_decided, "{searches:?}");
+    }
+}
+
+#[test]
+fn a_later_search_leaves_later_orders_alone() {
+    let mut book = settled(for_rent);
+    book.go_back(&others_with(&[]), &[]);
+    assert_eq!(book.silent_nodes(), ["node-2"]);
+
+    add_order(&mut book, &[3], Stage::Accepted, |_| ());
+    book.tidy(&View { places: [(txid(3), Place::Final)].into(), ..View::default() });
+    add_order(&mut book, &[4], Stage::Accepted, |_| ());
+
+    assert_eq!(book.go_back_further(&network_with(&[]), &[]).len(), 1);
+    assert_eq!(book.outcome(FIRST), None);
+    assert_eq!(book.outcome(OrderId(2)), Some(Status::Settled));
+    assert_eq!(book.orders().len(), 1);
+    assert!(!book.is_undone(&txid(4)));
+}
+
+#[test]
+fn a_retried_order_is_not_forgotten_later() {
+    let mut book = Book::default();
+    add_order(&mut book, &[1], Stage::Accepted, for_rent);
+    book.go_back(&others_with(&[]), &[]);
+    assert!(book.is_undone(&txid(1)));
+
+    // `retry` sends the same transaction again, and a kill removes it.
+    book.holds.remove(&txid(1));
+    assert_eq!(book.go_back_further(&network_with(&[]), &[]), []);
+    assert!(!book.is_undone(&txid(1)));
+}
+
+#[test]
+fn a_silent_node_may_have_a_forgotten_purpose() {
+    let mut book = settled(for_rent);
+    book.go_back(&network_with(&[]), &[]);
+
+    book.go_back(&others_with(&[]), &[]);
+    assert!(book.is_purpose_unchecked(&rent(), &[]));
+
+    book.go_back_further(&network_with(&[2]), &[]);
+    assert!(!book.is_purpose_unchecked(&rent(), &[]));
+    assert_eq!(book.outcome(FIRST), Some(Status::Settled));
+}
+
+#[test]
+fn a_new_chain_ends_the_search() {
+    let mut book = settled(for_rent);
+    book.note_chain(ChainId("old".to_owned()));
+    book.go_back(&others_with(&[]), &[]);
+
+    book.note_chain(ChainId("old".to_owned()));
+    assert!(book.is_unchecked(FIRST));
+    book.note_chain(ChainId("new".to_owned()));
+    assert!(!book.is_unchecked(FIRST));
 }
 
 #[test]

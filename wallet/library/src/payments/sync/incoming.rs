@@ -271,8 +271,9 @@ impl Incoming<'_> {
         }
 
         // A node that does not answer may have it, unless another one has seen it lose.
-        let search = search_testnet(testnet, self.params, &self.wallet.events, BTreeSet::from([*txid]));
-        search.found.contains(txid) || (!search.is_complete && self.status_of(txid).is_none())
+        let wanted = BTreeSet::from([*txid]);
+        let search = search_testnet(testnet, self.params, &self.wallet.events, &wanted, &BTreeSet::new());
+        search.found.contains(txid) || (!search.is_complete() && self.status_of(txid).is_none())
     }
 
     /// What has become of a payment, according to the wallet's node or else to another one of the local testnet.

@@ -79,6 +79,16 @@ impl Wallet {
             return Ok(book.go_back(&survivors, &archived));
         }
 
+        if let Some(wanted) = book.unchecked_txids().cloned() {
+            let archived = self.archived_receipts(None).unwrap_or_default();
+            let mut survivors = self.find_survivors(testnet, nodes, snapshot, wanted)?;
+            // A later command with a node can still complete the search.
+            if nodes.light_client().is_some() {
+                survivors = Survivors { has_all_history: true, silent_nodes: book.silent_nodes(), ..survivors };
+            }
+            return Ok(book.go_back_further(&survivors, &archived));
+        }
+
         // Somebody else may have sent a forgotten payment again.
         let own = self.ledger().find(&book.forgotten_txids()).into_iter().chain(&snapshot.waiting);
         book.recall(&own.map(|record| record.txid).collect());
@@ -92,9 +102,10 @@ impl Wallet {
         snapshot: &Snapshot,
         mut wanted: BTreeSet<Txid>,
     ) -> Result<Survivors> {
+        let restored = testnet.chain().map(|chain| chain.restored_nodes).unwrap_or_default();
         let own = self.ledger().records().chain(&snapshot.waiting);
-        let txids = own.map(|record| record.txid).collect();
-        let mut survivors = Survivors { txids, is_complete: false, tip: snapshot.height };
+        let txids = own.map(|record| record.txid).chain(restored.mempools).collect();
+        let mut survivors = Survivors { txids, tip: snapshot.height, ..Survivors::default() };
         // A light wallet asks no node about its transactions.
         if nodes.light_client().is_some() {
             return Ok(survivors);
@@ -105,9 +116,10 @@ impl Wallet {
         survivors.txids.extend(of_policies.iter().map(|record| record.txid));
 
         wanted.retain(|txid| !survivors.txids.contains(txid));
-        let search = search_testnet(testnet, &self.params, &self.events, wanted);
+        let search = search_testnet(testnet, &self.params, &self.events, &wanted, &restored.tips);
         survivors.txids.extend(search.found);
-        survivors.is_complete = search.is_complete && snapshot.gap_until.is_none();
+        survivors.has_all_history = search.has_all_history && snapshot.gap_until.is_none();
+        survivors.silent_nodes = search.silent_nodes;
         Ok(survivors)
     }
 }

@@ -108,7 +108,8 @@ impl Wallet {
     pub(super) fn scan(&mut self, nodes: &mut Nodes, excerpt_for: Option<Amount>) -> Result<Snapshot> {
         let state = self.file.state();
         let keychains = state.rows;
-        let needs_all_history = state.first_gap.is_some() || self.chain.has_outlived(&state.book);
+        let needs_all_history =
+            state.first_gap.is_some() || self.chain.has_outlived(&state.book) || state.book.unchecked_txids().is_some();
         if let Some(amount) = excerpt_for.filter(|_| !needs_all_history) {
             let query = ExcerptQuery { amount, keychains, state, coinbase_maturity: self.params.coinbase_maturity };
             if let Some(snapshot) = self.chain.scan_excerpt(nodes, &query)? {
