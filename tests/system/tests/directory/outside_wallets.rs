@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::shell::{Shell, UP};
+use super::shell::{Shell, UP, eventually};
 
 const OWN: &str = "wallet -w ./own";
 const PAY_RENT: &str = "wallet -w ./own send bob 10 --purpose rent --yes";
@@ -28,9 +28,23 @@ fn mempool(shell: &Shell) -> Value {
     shell.json("testnet rpc getrawmempool")
 }
 
+/// A killed node of a seeded network starts with an empty mempool, once it has loaded the saved one.
+fn lose_mempools(shell: &Shell, nodes: &[&str]) {
+    for node in nodes {
+        eventually("it is loaded", || {
+            shell.json(&format!("testnet rpc getmempoolinfo --node {node}"))["loaded"] == true
+        });
+        shell.must(&format!("testnet kill {node}"));
+    }
+    for node in nodes {
+        shell.must(&format!("testnet start {node}"));
+    }
+    assert_eq!(mempool(shell), json!([]));
+}
+
 /// In whole TALLY, after a block.
 fn bob_has_got(shell: &Shell) -> u64 {
-    shell.must("testnet mine");
+    shell.must("testnet mine node-1");
     shell.json("wallet -w bob balance")["spendable"].as_u64().unwrap() / 100_000_000 - 1_000
 }
 
@@ -108,9 +122,67 @@ fn without_every_node_an_order_goes_on_hold() {
     shell.run(&format!("{OWN} balance")).expect(0, "is not sent again, because the local testnet has gone back");
     assert_eq!(shell.json(&format!("{OWN} orders"))[0]["status"], "paused");
     assert_eq!(mempool(&shell), json!([]));
+    shell.run(PAY_RENT).expect(1, "no answer from node-2");
 
     shell.must(&format!("{OWN} retry 1 --yes"));
     assert_eq!(bob_has_got(&shell), 10);
+}
+
+#[test]
+fn no_order_is_paid_until_all_nodes_answer() {
+    let shell = with_own_wallet(UP);
+    shell.must(PAY_RENT);
+    shell.must(&format!("{OWN} send bob 3 --yes"));
+    shell.must("testnet mine node-1 --blocks 101");
+    shell.must(&format!("{OWN} balance"));
+    shell.must(RESTORE);
+    shell.must("testnet kill node-2");
+
+    shell.must(&format!("{OWN} balance --background"));
+    shell.run(PAY_RENT).expect(1, "no answer from node-2");
+    shell.run(&format!("{OWN} retry 2")).expect(1, "no answer from node-2");
+    assert_eq!(shell.json(&format!("{OWN} orders"))[0]["status"], "unknown");
+    shell.must(&format!("{OWN} send bob 1 --yes"));
+
+    shell.must("testnet start node-2");
+    eventually("the orders are forgotten", || shell.must(&format!("{OWN} balance")).text.contains("has undone"));
+    shell.must(PAY_RENT);
+    assert_eq!(bob_has_got(&shell), 11);
+}
+
+#[test]
+fn a_restored_payment_survives_a_kill() {
+    let up_from = ["testnet down --delete --yes", "testnet up --detach --from paid.tar.gz"];
+
+    for going_back in [&["testnet restore paid.tar.gz"][..], &up_from[..]] {
+        let shell = with_own_wallet("testnet up --detach --nodes 1 --seed 10");
+        let txid = shell.json(PAY_RENT)["txid"].clone();
+        shell.must("testnet save paid.tar.gz");
+        for line in going_back {
+            shell.must(line);
+        }
+        lose_mempools(&shell, &["node-1"]);
+
+        shell.must(&format!("{OWN} balance"));
+        assert_eq!(mempool(&shell), json!([txid]));
+    }
+}
+
+#[test]
+fn a_restored_payment_survives_a_reorg() {
+    let shell = with_own_wallet("testnet up --detach --nodes 2 --seed 11");
+    shell.must("testnet partition node-1");
+    let txid = shell.json(PAY_RENT)["txid"].clone();
+    shell.must("testnet mine node-1 --blocks 2");
+    shell.must("testnet mine node-2 --blocks 3");
+    shell.must("testnet save split.tar.gz");
+
+    shell.must("testnet restore split.tar.gz");
+    shell.must("testnet heal");
+    lose_mempools(&shell, &["node-1", "node-2"]);
+
+    shell.must(&format!("{OWN} balance"));
+    assert_eq!(mempool(&shell), json!([txid]));
 }
 
 #[test]

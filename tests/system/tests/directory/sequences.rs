@@ -85,6 +85,7 @@ impl World {
             World::plant_node_settings,
             World::plant_wallet_settings,
             World::pay_from_home,
+            World::go_back,
         ];
 
         for index in 1..=STEPS {
@@ -209,10 +210,47 @@ impl World {
         self.shell.run(line);
     }
 
-    fn interrupt_first_start(&mut self) {
+    /// A purpose of an outside wallet is paid exactly once, whether the saved network has its payment or not.
+    fn go_back(&mut self) {
+        self.leave_network();
+        self.up();
+        let outside = self.new_directory();
+        let wallet = format!("wallet -w {}/own", outside.display());
+        let pay = format!("{wallet} send bob 10 --purpose rent --yes");
+        let save = format!("testnet save {}/saved.tar.gz", outside.display());
+
+        self.shell.must(&format!("{wallet} create --network local --no-passphrase"));
+        let address = self.shell.must(&format!("{wallet} address")).stdout;
+        self.shell.must(&format!("testnet pay 100 --to {}", address.trim()));
+        self.shell.must("testnet mine");
+
+        let is_payment_saved = self.pick(&[true, false]);
+        for line in if is_payment_saved { [&pay, &save] } else { [&save, &pay] } {
+            self.shell.must(line);
+        }
+        let blocks = self.pick(&[1, 101]);
+        self.shell.must(&format!("testnet mine node-1 --blocks {blocks}"));
+        self.shell.must(&format!("{wallet} balance"));
+
+        self.shell.must(&format!("testnet restore {}/saved.tar.gz", outside.display()));
+        self.shell.must("testnet kill node-2");
+        self.shell.run(&pay).expect(i32::from(!is_payment_saved), "");
+        self.shell.must("testnet start node-2");
+
+        eventually("all nodes answer", || self.shell.run(&pay).code == Some(0));
+        self.shell.must("testnet mine node-1");
+        assert_eq!(self.shell.json("wallet -w bob balance")["spendable"], 101_000_000_000_u64);
+    }
+
+    /// Continues in a directory that has no network yet.
+    fn leave_network(&mut self) {
         self.down();
         self.shell.project = self.new_directory();
         self.own_files.clear();
+    }
+
+    fn interrupt_first_start(&mut self) {
+        self.leave_network();
         self.interrupt(UP);
     }
 
