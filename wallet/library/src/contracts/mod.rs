@@ -13,6 +13,7 @@ mod taking;
 
 use std::path::PathBuf;
 
+use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
@@ -26,7 +27,9 @@ use tally_wallet_core::policies::{KeyNames, NamedPolicy, UnixTime, blocks_until,
 
 use crate::files::armour::ArmourError;
 use crate::payments::partial::PartialInput;
-use crate::payments::{OnlineWallet, Result, SyncOptions, SyncedState, history};
+use crate::payments::{OnlineWallet, Result, SyncOptions, SyncedState, coins_of_policies, history};
+use crate::sources::Nodes;
+use crate::spending::{DEFAULT_BLOCKS, Pricing};
 
 pub use taking::{Deadline, Rival, Stake, Taking};
 
@@ -55,6 +58,11 @@ pub fn usual_lock(params: &Params, seconds: u32, on_demand: u32) -> u32 {
     seconds.checked_div(params.spacing_seconds).map_or(on_demand, |blocks| blocks.max(4 * margin_blocks(params)))
 }
 
+/// The fee rate that blocks are expected to ask of a usual payment.
+fn market(nodes: &mut Nodes) -> Result<FeeRate> {
+    Ok(Pricing::estimate(DEFAULT_BLOCKS, nodes)?.usual().rate)
+}
+
 impl OnlineWallet {
     /// Refuses a wallet without secret keys, which could never take coins out of a contract. Call this before it gives out a key.
     pub fn check_can_sign(&self) -> Result<(), ContractError> {
@@ -69,26 +77,7 @@ impl OnlineWallet {
     }
 
     pub fn look(&mut self, policy: &SpendingPolicy) -> Result<ContractView> {
-        let address = [self.wallet.address_to(policy.hash())];
-        // The history last: a coin that is spent in between then shows in both lists, and never in none.
-        let (tip, coins) = self.wallet.policy_coins(&mut self.nodes, std::slice::from_ref(policy))?;
-        let history = self.nodes.ask(|node| node.address_history(&address, None))?;
-        let mut view = ContractView { tip, lock: policy.hash(), ..ContractView::default() };
-        for coin in coins {
-            let input = PartialInput::of(&coin, policy.clone());
-            match coin.status(tip, self.wallet.params.coinbase_maturity) {
-                CoinStatus::Confirmed | CoinStatus::Pending => view.unspent.push(input),
-                CoinStatus::Spent { by } => view.contested.push((input, by)),
-                CoinStatus::Immature { .. } => {}
-            }
-        }
-        for entry in history.transactions.iter().filter(|entry| entry.spent > Amount::ZERO) {
-            view.spent_by.push((self.nodes.raw_transaction(&entry.txid)?, entry.confirmations));
-        }
-        if !view.unspent.is_empty() {
-            view.market = self.market()?;
-        }
-        Ok(view)
+        ContractView::of(policy, &mut self.nodes, &self.wallet.params)
     }
 
     /// Finds out why this side's payment is not in a contract. `funding` is the payment as the state file remembers it. If it remembers none, another
@@ -259,6 +248,31 @@ pub struct ContractView {
 }
 
 impl ContractView {
+    /// Asks a node about the contract with this policy. That needs no wallet.
+    pub fn of(policy: &SpendingPolicy, nodes: &mut Nodes, params: &Params) -> Result<ContractView> {
+        let address = [Address::new(params.address_prefix.clone(), policy.hash())];
+        // The history last: a coin that is spent in between then shows in both lists, and never in none.
+        let (tip, coins) = coins_of_policies(std::slice::from_ref(policy), nodes, params)?;
+        let history = nodes.ask(|node| node.address_history(&address, None))?;
+
+        let mut view = ContractView { tip, lock: policy.hash(), ..ContractView::default() };
+        for coin in coins {
+            let input = PartialInput::of(&coin, policy.clone());
+            match coin.status(tip, params.coinbase_maturity) {
+                CoinStatus::Confirmed | CoinStatus::Pending => view.unspent.push(input),
+                CoinStatus::Spent { by } => view.contested.push((input, by)),
+                CoinStatus::Immature { .. } => {}
+            }
+        }
+        for entry in history.transactions.iter().filter(|entry| entry.spent > Amount::ZERO) {
+            view.spent_by.push((nodes.raw_transaction(&entry.txid)?, entry.confirmations));
+        }
+        if !view.unspent.is_empty() {
+            view.market = market(nodes)?;
+        }
+        Ok(view)
+    }
+
     /// Whether the contract has this coin, or had it until a transaction spent it.
     pub fn has_seen(&self, coin: OutPoint) -> bool {
         self.unspent.iter().any(|input| input.outpoint == coin) || self.spent_by.iter().any(|(by, _)| spends(by, coin))

@@ -14,7 +14,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_rpc::mempool::MempoolEntry;
 use tally_wallet_core::plan::{ABSURD_RATE, PaymentError, ToBeat};
 
-use super::ContractView;
+use super::{ContractView, market};
 use crate::events::FileEvent;
 use crate::files::state_file::{ContractState, StateFile};
 use crate::payments::partial::{PartialInput, PartialTransaction};
@@ -162,7 +162,7 @@ impl OnlineWallet {
 
     /// The fee rate that blocks are expected to ask of a usual payment.
     pub fn market(&mut self) -> Result<FeeRate> {
-        Ok(Pricing::estimate(DEFAULT_BLOCKS, &mut self.nodes)?.usual().rate)
+        market(&mut self.nodes)
     }
 
     /// Prices `size` bytes that spend outputs of `parents`. With a deadline, however distant, they aim at the next

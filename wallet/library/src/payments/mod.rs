@@ -43,5 +43,6 @@ pub(crate) use notes::watch_payment;
 pub use sync::{OrderHandling, SyncOptions, report_stored_news};
 pub use synced_state::{LockedState, SyncedState, note_interrupted_wait};
 pub(crate) use synced_state::{NewAttempt, StoredAttempt, transfer_command};
+pub(crate) use wallet::coins_of_policies;
 pub use wallet::{ContractCommands, OnlineWallet, OwnKey, POLICY_GAP, Wallet, change_policy, channel_name, swap_name};
 pub use withheld::{WithheldCoins, WithheldReason, WithheldSum};

@@ -12,18 +12,24 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash, PreimageHash, Txid};
 use tally_primitives::keys::PublicKey;
+use tally_primitives::params::Params;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::{DUST_LIMIT, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::policies::blocks_until;
 
 use super::taking::{Deadline, Rival, Taking};
-use super::{ContractError, ContractView, Setback, replacement_pays};
+use super::{ContractError, ContractView, Setback, margin_blocks, replacement_pays};
 use crate::files::armour::Kind;
 use crate::files::state_file::{ContractState, Owner};
+use crate::payments::{OnlineWallet, Result};
+use crate::sources::Nodes;
 
 pub const OFFER: Kind = Kind { title: "SWAP OFFER", version: 1 };
 pub const ACCEPTANCE: Kind = Kind { title: "SWAP ACCEPTANCE", version: 1 };
+
+/// Only this many coins of the contract are looked at for this side's payment: anybody can send coins.
+const MAX_LOOKED_AT: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -165,13 +171,28 @@ impl SwapState {
         paid.unwrap_or(self.sides()[0].amount)
     }
 
-    /// Adopts `other` as this side's payment if it has replaced that one and pays into the contract `give` too.
-    pub fn follow(&mut self, other: &Transaction, give: &LockHash) -> bool {
-        let is_it = self.funding.as_ref().is_some_and(|funding| replacement_pays(funding, other, give).is_some());
-        if is_it {
-            self.funding = Some(other.clone());
+    /// Finds this side's payment in its contract, also if a fee bump or another copy of the state file has made it.
+    /// Returns whether the state has changed.
+    pub fn adopt_payment(&mut self, give: &ContractView, nodes: &mut Nodes) -> Result<bool> {
+        let known = self.funding.as_ref().map(Transaction::txid);
+        if give.unspent.iter().any(|coin| Some(coin.outpoint.txid) == known) {
+            return Ok(false);
         }
-        is_it
+
+        let mut coins = Vec::from_iter(&give.unspent);
+        coins.sort_by_key(|coin| (coin.spent.value, coin.outpoint.txid));
+        for coin in coins.into_iter().rev().take(MAX_LOOKED_AT) {
+            let other = nodes.raw_transaction(&coin.outpoint.txid)?;
+            let is_payment = match &self.funding {
+                Some(funding) => replacement_pays(funding, &other, &give.lock).is_some(),
+                None => coin.spent.value >= self.sides()[0].amount,
+            };
+            if is_payment {
+                self.funding = Some(other);
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -196,6 +217,13 @@ pub struct Chain {
     pub half_life_seconds: Option<u32>,
     /// A transaction is confirmed within this many blocks, with certainty.
     pub margin: u32,
+}
+
+impl Chain {
+    pub fn new(params: &Params, view: ContractView) -> Chain {
+        let Params { spacing_seconds, half_life_seconds, .. } = *params;
+        Chain { view, spacing_seconds, half_life_seconds, margin: margin_blocks(params) }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -266,6 +294,17 @@ pub fn plan_claim(state: &SwapState, get: &Chain, secret: Preimage) -> Option<Ta
 
     let deadline = Some(claim_deadline(state, get));
     Some(Taking { coins: vec![coin.clone()], rival, preimage: Some(secret), deadline, tip: view.tip })
+}
+
+impl OnlineWallet {
+    /// This side's unconfirmed claim, and what a replacement with a higher fee takes.
+    pub fn waiting_claim(&mut self, state: &SwapState, get: &Chain) -> Result<Option<(Transaction, Taking)>> {
+        let Some((claim, taking)) = self.own_waiting(&get.view)? else { return Ok(None) };
+
+        let preimage = revealed(&state.offer.hash, &get.view);
+        let deadline = Some(claim_deadline(state, get));
+        Ok(Some((claim, Taking { preimage, deadline, ..taking })))
+    }
 }
 
 /// `give` is the chain of this side's payment, `get` that of the partner's.

@@ -22,6 +22,7 @@ use crate::files::wallet_file::{FileError, WalletFile};
 use crate::sources::{LocalTestnet, Nodes};
 
 pub use contracts::{ContractCommands, change_policy, channel_name, swap_name};
+pub(crate) use policies::coins_of_policies;
 pub use policies::{OwnKey, POLICY_GAP};
 
 #[derive(Debug)]

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tally_primitives::address::Address;
 use tally_primitives::hash::LockHash;
 use tally_primitives::keys::{PublicKey, SecretKey};
+use tally_primitives::params::Params;
 use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::units::{Amount, Height};
 use tally_wallet_core::keys::{KeyPath, Keychain, KeysError, messages};
@@ -176,14 +178,7 @@ impl Wallet {
 
     /// Returns the tip's height and the coins of these policies, whose paths mean nothing. Asks no node if there are no policies.
     pub fn policy_coins(&self, nodes: &mut Nodes, policies: &[SpendingPolicy]) -> Result<(Height, Vec<OwnedCoin>)> {
-        let locks: BTreeSet<LockHash> = policies.iter().map(SpendingPolicy::hash).collect();
-        if locks.is_empty() {
-            return Ok(Default::default());
-        }
-        let answer = coins_at(nodes, &self.addresses_of(&locks))?;
-        let path = KeyPath { keychain: Keychain::Receive, index: 0 };
-        let coins = answer.utxos.into_iter().filter(|utxo| locks.contains(&utxo.address.lock));
-        Ok((answer.height, coins.map(|utxo| OwnedCoin::from_utxo(utxo, path)).collect()))
+        coins_of_policies(policies, nodes, &self.params)
     }
 
     /// A new public key for a policy with others. Warns if a wallet restored from the words would not look this far.
@@ -249,4 +244,23 @@ impl Wallet {
             self.warn_beyond_gap(me);
         }
     }
+}
+
+/// [`Wallet::policy_coins`] for a caller without an open wallet.
+pub(crate) fn coins_of_policies(
+    policies: &[SpendingPolicy],
+    nodes: &mut Nodes,
+    params: &Params,
+) -> Result<(Height, Vec<OwnedCoin>)> {
+    let locks: BTreeSet<LockHash> = policies.iter().map(SpendingPolicy::hash).collect();
+    if locks.is_empty() {
+        return Ok(Default::default());
+    }
+
+    let addresses = Vec::from_iter(locks.iter().map(|lock| Address::new(params.address_prefix.clone(), *lock)));
+    let answer = coins_at(nodes, &addresses)?;
+
+    let path = KeyPath { keychain: Keychain::Receive, index: 0 };
+    let coins = answer.utxos.into_iter().filter(|utxo| locks.contains(&utxo.address.lock));
+    Ok((answer.height, coins.map(|utxo| OwnedCoin::from_utxo(utxo, path)).collect()))
 }

@@ -9,7 +9,6 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use steps::{SwapProgress, next};
 use tally_primitives::keys::PublicKey;
-use tally_primitives::params::Params;
 use tally_primitives::spending::Preimage;
 use tally_primitives::units::{Amount, Height};
 use tally_process::shell;
@@ -143,15 +142,10 @@ pub(crate) fn run(context: &Context, command: &SwapCommand) -> Result<Printed> {
     Ok(Printed { done, ..Printed::new(context, &progress, examples_in(&progress.message)) })
 }
 
-pub fn chain(params: &Params, view: ContractView) -> Chain {
-    let Params { spacing_seconds, half_life_seconds, .. } = *params;
-    Chain { view, spacing_seconds, half_life_seconds, margin: margin_blocks(params) }
-}
-
 /// A chain before there is a contract: only its height matters.
 fn bare_chain(online: &mut OnlineWallet) -> Result<Chain> {
     let tip = online.height()?;
-    Ok(chain(&online.wallet.params, ContractView { tip, ..ContractView::default() }))
+    Ok(Chain::new(&online.wallet.params, ContractView { tip, ..ContractView::default() }))
 }
 
 fn both_wallets(context: &Context, other: &Path) -> Result<[OnlineWallet; 2]> {

@@ -9,14 +9,14 @@ use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 use tally_process::shell;
 use tally_wallet_library::contracts::swap::{
-    Chain, SwapState, SwapStep, SwapWait, claim_deadline, claim_step, next_step, plan_claim, revealed,
+    Chain, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, revealed,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, Taking, margin_blocks};
+use tally_wallet_library::contracts::{ContractError, ContractView, margin_blocks};
 use tally_wallet_library::files::replace::FileLock;
 use tally_wallet_library::files::state_file::StateFile;
 use tally_wallet_library::payments::{OnlineWallet, WalletError, swap_name};
 
-use super::{NextSwap, chain, terms};
+use super::{NextSwap, terms};
 use crate::advice::{AdvisedCommand, ShownTxid};
 use crate::commands::contracts::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
 use crate::person::file_or_person;
@@ -206,9 +206,6 @@ impl Swap<'_> {
     }
 }
 
-/// Only this many coins of the contract are looked at for this side's payment: anybody can send coins.
-const MAX_LOOKED_AT: usize = 10;
-
 pub(super) struct Swap<'a> {
     context: &'a Context,
     pub file: StateFile<SwapState>,
@@ -241,7 +238,7 @@ impl<'a> Swap<'a> {
     fn claim_alone(&mut self) -> Result<Option<SwapProgress>> {
         let online = self.get.online()?;
         let view = online.look(&self.policies[1])?;
-        let get = chain(&online.wallet.params, view);
+        let get = Chain::new(&online.wallet.params, view);
         match claim_step(&self.file.state, &get) {
             Some(SwapStep::Claim(secret)) => self.claim(&get, secret).map(Some),
             Some(_) => self.wait_for_claim(&get).map(Some),
@@ -252,31 +249,6 @@ impl<'a> Swap<'a> {
     /// The name of this side's contract in the wallet.
     pub fn name(&self) -> String {
         swap_name(&self.file.state.offer.hash)
-    }
-
-    /// Finds this side's payment in the contract, also if `wallet bump` or another copy of the state file has made it.
-    fn adopt_payment(&mut self, give: &ContractView) -> Result<()> {
-        let state = &mut self.file.state;
-        let known = state.funding.as_ref().map(Transaction::txid);
-        let mut coins: Vec<(Amount, Txid)> =
-            give.unspent.iter().map(|coin| (coin.spent.value, coin.outpoint.txid)).collect();
-        if coins.iter().any(|(_, txid)| Some(*txid) == known) {
-            return Ok(());
-        }
-        coins.sort_unstable();
-        for (value, txid) in coins.into_iter().rev().take(MAX_LOOKED_AT) {
-            let other = self.give.online()?.nodes.raw_transaction(&txid)?;
-            let is_first = known.is_none() && value >= state.sides()[0].amount;
-            if is_first {
-                state.funding = Some(other);
-            } else if !state.follow(&other, &give.lock) {
-                continue;
-            }
-            // If it cannot be written now, the next look finds it again.
-            let _ = self.file.save();
-            break;
-        }
-        Ok(())
     }
 
     /// Shows the terms before the first payment, and asks.
@@ -363,10 +335,8 @@ impl<'a> Swap<'a> {
     /// The claim is unconfirmed while the partner's time lock runs: raises its fee if necessary.
     fn wait_for_claim(&mut self, get: &Chain) -> Result<SwapProgress> {
         let online = self.get.online()?;
-        let own = online.own_waiting(&get.view)?;
+        let own = online.waiting_claim(&self.file.state, get)?;
         let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &get.view)) };
-        let preimage = revealed(&self.file.state.offer.hash, &get.view);
-        let taking = Taking { preimage, deadline: Some(claim_deadline(&self.file.state, get)), ..taking };
         let better = online.take_out(&mut self.file, |state| &mut state.claim, &taking);
         Ok(SwapProgress::waiting(online, &last, better, "claimed"))
     }
@@ -381,7 +351,10 @@ impl Contract for Swap<'_> {
         self.file.refresh();
         let mut give = self.give.online()?.look(&self.policies[0])?;
         let get = self.get.online()?.look(&self.policies[1])?;
-        self.adopt_payment(&give)?;
+        if self.file.state.adopt_payment(&give, &mut self.give.online()?.nodes)? {
+            // If it cannot be written now, the next look finds it again.
+            let _ = self.file.save();
+        }
         let amount = self.file.state.sides()[0].amount;
         if give.payment(self.file.state.paid(&give.lock)).is_none() && give.spent_by.is_empty() {
             let options = self.context.sync_options_for_contract();
@@ -392,8 +365,8 @@ impl Contract for Swap<'_> {
             let name = self.name();
             self.give.online()?.keep_listed(&name, &self.policies[0]);
         }
-        let give = chain(&self.give.online()?.wallet.params, give);
-        let get = chain(&self.get.online()?.wallet.params, get);
+        let give = Chain::new(&self.give.online()?.wallet.params, give);
+        let get = Chain::new(&self.get.online()?.wallet.params, get);
         let step = next_step(&self.file.state, &give, &get);
         Ok(([give, get], step))
     }
