@@ -251,8 +251,8 @@ impl Context {
         Config { network, ..self.config.clone() }
     }
 
-    /// Opens the wallet together with its nodes. Connects to none of them yet.
-    pub fn online(&self) -> Result<OnlineWallet, ProgramError> {
+    /// Opens the wallet together with its nodes, and connects to none of them yet. Most commands need [`Context::online`].
+    pub fn online_without_sending(&self) -> Result<OnlineWallet, ProgramError> {
         self.with_nodes(self.open()?)
     }
 

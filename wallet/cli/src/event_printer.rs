@@ -6,12 +6,14 @@ use std::time::{Duration, Instant};
 use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 use tally_process::lines::draw_progress;
+use tally_process::shell;
 use tally_wallet_core::ledger::{GAP_LIMIT, RESTORE_GAP};
 use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_library::events::{
     Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome,
     PaymentEvent, ProgressEvent, SourceEvent, WalletEvent,
 };
+use tally_wallet_library::files::replace::real_path;
 use tally_wallet_library::payments::{POLICY_GAP, list_txids};
 
 use super::advice::{AdvisedCommand, ShownTxid, advice_text, for_wallet};
@@ -218,14 +220,21 @@ impl EventPrinter {
         match event {
             ChannelEvent::Closed { name, paid, refund_height, txid } => notices.note(format_args!(
                 "the time lock of {name} ends at block {refund_height}, so the wallet closes the channel with its newest \
-                 payment: {paid} TALLY in transaction {txid}"
+                 payment: {paid} TALLY in transaction {txid}, whose fee the payer pays"
             )),
-            ChannelEvent::NotClosed { name, paid, refund_height, reason } => notices.warning(format_args!(
-                "from block {refund_height} the payer can take back the {paid} TALLY of {name}, and the wallet cannot \
-                 close that channel: {reason}. `wallet channel close STATE --every 60` keeps trying"
-            )),
-            ChannelEvent::SpedUp { child } => notices.note(format_args!(
-                "the last transaction pays too little to confirm soon: {child} spends its output, and pays a fee for both"
+            ChannelEvent::NotClosed { name, paid, refund_height, state_file, reason } => {
+                let remedy = match state_file {
+                    Some(path) => format!("wallet channel close {} --every 60", shell::word(real_path(&path))),
+                    None => format!("{} balance", self.command),
+                };
+                notices.warning(format_args!(
+                    "from block {refund_height} the payer can take back the {paid} TALLY of {name}, and the wallet cannot \
+                     close that channel: {reason}. Run `{remedy}` before that block"
+                ));
+            }
+            ChannelEvent::SpedUp { child, fee, remains } => notices.note(format_args!(
+                "the last transaction pays too little to confirm soon: {child} spends its output, and pays a fee for both. \
+                 That fee is {fee} TALLY, and {remains} TALLY remain for you"
             )),
             ChannelEvent::NotSpedUp { reason } => {
                 notices.warning(format_args!("the fee of the last transaction should be higher by now, but: {reason}"));

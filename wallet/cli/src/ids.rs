@@ -107,7 +107,7 @@ fn candidates<'a>(context: &Context, typed: impl IntoIterator<Item = &'a TypedTx
     }
 
     // This look sends nothing and reports no news: both are for the command itself to decide.
-    let OnlineWallet { mut wallet, mut nodes } = context.online()?;
+    let OnlineWallet { mut wallet, mut nodes } = context.online_without_sending()?;
     let options =
         SyncOptions { orders: OrderHandling::Observe, is_background: true, ..SyncOptions::new(Scope::History) };
     let synced = wallet.sync(&mut nodes, options)?;

@@ -13,6 +13,7 @@
 //! | `advice` | every advised command that names an order or a txid |
 //! | `event_printer` | the words for the library's events, such as a payment that has left the mempool |
 //! | [`options`], `context` | the options that commands share, as typed; the settings that follow from them |
+//! | `deadlines` | does what is urgent for swaps and channels, before the command itself |
 //! | `person` | the wallets of a local testnet's people |
 //! | `recipients`, `spreadsheet`, [`ids`] | read recipients, CSV files and short ids |
 //! | [`wait`], `outbid` | `--wait`; why a payment waits, and how to pay more |
@@ -27,6 +28,7 @@ mod advice;
 pub mod args;
 pub mod commands;
 mod context;
+mod deadlines;
 mod error;
 mod event_printer;
 mod flow;

@@ -197,9 +197,9 @@ pub enum ChannelEvent {
     /// The time lock is about to end, so the wallet has sent the newest payment.
     Closed { name: String, paid: Amount, refund_height: Height, txid: Txid },
     /// It could not send that payment, so the payer may soon take everything back.
-    NotClosed { name: String, paid: Amount, refund_height: Height, reason: String },
-    /// This transaction pays the fee that the closing lacks.
-    SpedUp { child: Txid },
+    NotClosed { name: String, paid: Amount, refund_height: Height, state_file: Option<PathBuf>, reason: String },
+    /// This transaction pays the `fee` that the closing lacks, and the wallet gets what `remains`.
+    SpedUp { child: Txid, fee: Amount, remains: Amount },
     /// The closing pays too little, and the wallet could not add such a child.
     NotSpedUp { reason: String },
 }

@@ -316,6 +316,10 @@ pub(crate) fn set_label(context: &Context, options: &LabelArgs) -> Result<Printe
         // If its payer replaces the payment, the label must move to the new one. Without a node the next command does this.
         let _ = context.nodes(&wallet.params).map(|mut nodes| note_payment(&mut wallet, &mut nodes, txid));
     }
+    if !matches!(subject, Subject::Address(_)) {
+        context.meet_deadlines_of(wallet);
+    }
+
     let name = match &subject {
         Subject::Address(address) => address.to_string(),
         Subject::Txid(txid) => txid.to_string(),

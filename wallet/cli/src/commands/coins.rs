@@ -148,9 +148,12 @@ pub(crate) fn show_or_change_coins(context: &Context, options: &CoinsArgs) -> Re
     match &options.action {
         None => list(context),
         Some(CoinsAction::Freeze(list)) => freeze(context, &resolve_coins(context, &list.coins)?),
-        Some(CoinsAction::Unfreeze(list)) => {
-            set_frozen(context, &mut context.open()?, &resolve_coins(context, &list.coins)?, false)
-        }
+        Some(CoinsAction::Unfreeze(list)) => set_frozen(
+            context,
+            &mut context.meet_deadlines_of(context.open()?),
+            &resolve_coins(context, &list.coins)?,
+            false,
+        ),
         Some(CoinsAction::Merge(options)) => merge_coins(context, options),
     }
 }

@@ -24,6 +24,7 @@ use super::paying::Report;
 use super::reporting::EarlyReport;
 use super::{Printed, Reported, sent_in, to_json};
 use crate::advice::for_wallet;
+use crate::deadlines::Skip;
 use crate::outbid::{FeeAdvice, find_outbid, find_remedy, how_to_pay_more};
 use crate::wait::{self, Confirmed, Progress, WaitArgs, WaitError, unknown};
 use crate::{Context, ProgramError};
@@ -212,7 +213,7 @@ fn look(
 
     // Once for each block, so that a failure does not fill the screen.
     if synced.snapshot.tip != older.snapshot.tip {
-        online.close_expiring_channels(&synced.snapshot, options.orders);
+        context.meet_deadlines(online, Skip::Nothing);
     }
     let OnlineWallet { wallet, nodes } = online;
 

@@ -26,6 +26,7 @@ use tally_wallet_library::spending::{Delivery, FeeRequest, FinishedTransaction, 
 
 use super::paying::{fee_parts, warn};
 use super::{Printed, sent_in};
+use crate::deadlines::Skip;
 use crate::formats::{self, first_line};
 use crate::options::{parse_rate, parse_send_amount};
 use crate::recipients::overridden_amount;
@@ -286,7 +287,10 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     read_output(&options.output)?;
-    let mut online = context.online()?;
+    let mut online = context.online_without_sending()?;
+    let skip = Skip::refund_from(options.from.as_deref(), &online.wallet);
+    context.meet_deadlines(&mut online, skip);
+
     let instruction = Instruction {
         payees: vec![read_payee(context, options, &online.wallet.params)?],
         memo: options.memo.clone().unwrap_or_default(),
@@ -357,8 +361,10 @@ fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
 fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(OnlineWallet, Transaction)> {
-    let mut online = context.online()?;
+    let mut online = context.online_without_sending()?;
     let mut partial = parse(&online.wallet, text)?;
+    context.meet_deadlines(&mut online, Skip::refund_by(&partial.unsigned()));
+
     let transaction = match partial.finalise(None, way) {
         Err(PartialError::Incomplete { missing, .. })
             if missing.iter().any(|way| way.iter().all(Condition::is_time_lock)) =>
@@ -403,7 +409,11 @@ pub(crate) fn broadcast(context: &Context, options: &Broadcast) -> Result<Printe
             let params = params(context)?;
             let mut nodes = context.nodes(&params)?;
             match context.open_without_asking() {
-                Some(wallet) => send_from(context, OnlineWallet { wallet, nodes }, &transaction, may_replace)?,
+                Some(wallet) => {
+                    let mut online = OnlineWallet { wallet, nodes };
+                    context.meet_deadlines(&mut online, Skip::refund_by(&transaction));
+                    send_from(context, online, &transaction, may_replace)?;
+                }
                 None => {
                     let finished = FinishedTransaction { transaction: &transaction, may_replace };
                     let sent = finished.send_without_order(&params, &mut nodes);

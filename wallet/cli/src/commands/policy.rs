@@ -17,7 +17,7 @@ use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::{Amount, Height};
 use tally_process::system::{OpenOptionsExt, close_to_others};
 use tally_process::tally::commands_in;
-use tally_wallet_core::ledger::{CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
+use tally_wallet_core::ledger::{ChangeSet, CoinStatus, Entry, KnownPolicy, OwnedCoin, Record, sum};
 use tally_wallet_core::policies::{
     AtHand, Condition, KeyNames, ME, NamedPolicy, PolicyUseError, UnixTime, Way, depends_on_tip, full_text, keys_of,
     needs_signature, parse, risks, short_text, tree, ways,
@@ -209,6 +209,9 @@ fn explain(context: &Context, text: &PolicyText) -> Result<Printed> {
         None => wallet.lock().ok(),
     };
     let named = read(&mut wallet, lock.as_ref(), text)?;
+    if depends_on_tip(&named.policy, &wallet.params) {
+        wallet = context.meet_deadlines_of(wallet);
+    }
     risks_of(context, &wallet, &named).iter().for_each(|text| context.notices.warning(text));
     show(context, &mut wallet, named, "")
 }
@@ -256,6 +259,9 @@ fn add(context: &Context, options: &AddPolicy) -> Result<Printed> {
         context.notices.say(format_args!("{}\n{ANYBODYS}", short_text(&named.policy, &named.names)));
         prompt::agree("Remember it anyway?", false, "nothing was remembered")?;
     }
+    if depends_on_tip(&named.policy, &wallet.params) {
+        wallet = context.meet_deadlines_of(wallet);
+    }
     prompt::accept_risks(&context.notices, &risks_of(context, &wallet, &named), options.yes, "nothing was remembered")?;
     wallet.remember_policy(&lock, &options.name, &named)?;
     let title = format!(
@@ -275,7 +281,7 @@ struct ForgottenPolicy {
 }
 
 fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
-    let mut wallet = context.open()?;
+    let mut wallet = context.meet_deadlines_of(context.open()?);
     let lock = wallet.lock()?;
     let name = options.name.clone();
     let known = wallet.policy_named(&name)?;
@@ -298,6 +304,10 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
         Err(error) => return Err(error),
     };
     prompt::agree(&format!("Forget {name} anyway?"), options.yes, "nothing was forgotten")?;
+    // A swap whose other network is gone for good has no other end.
+    if wallet.kept_swap(&policy.hash()).is_some() {
+        wallet.file.postpone(&ChangeSet::contract(policy.hash(), None));
+    }
     wallet.forget_policy(&lock, &policy.hash())?;
     forgotten(name, text, held)
 }

@@ -68,6 +68,9 @@ pub struct State {
     /// For each channel that has paid this wallet, by the channel's lock.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub closings: BTreeMap<LockHash, ChannelClosing>,
+    /// The swaps and channels in which this wallet has a deadline, by their locks. Only the library reads these records.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub contracts: BTreeMap<LockHash, Value>,
     /// The genesis of the network that these orders, payments and news belong to. Files up to version 3 do not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<BlockHash>,
@@ -109,6 +112,8 @@ pub struct OnNetwork {
     news: Vec<String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     closings: BTreeMap<LockHash, ChannelClosing>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    contracts: BTreeMap<LockHash, Value>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -146,6 +151,7 @@ impl State {
             noted: replace(&mut self.noted, there.noted),
             news: replace(&mut self.news, there.news),
             closings: replace(&mut self.closings, there.closings),
+            contracts: replace(&mut self.contracts, there.contracts),
         };
         if here != OnNetwork::default() {
             self.elsewhere.insert(left, here);
@@ -170,6 +176,7 @@ impl State {
         self.news.retain(|text| !changes.seen.contains(text));
         edit(&mut self.policies, &changes.policies);
         edit(&mut self.closings, &changes.closings);
+        edit(&mut self.contracts, &changes.contracts);
         for (coin, is_frozen) in &changes.frozen {
             if *is_frozen {
                 self.frozen.insert(*coin)
@@ -221,6 +228,7 @@ pub struct ChangeSet {
     pub paid: BTreeMap<LockHash, UnixTime>,
     pub policies: Edits<LockHash, KnownPolicy>,
     pub closings: Edits<LockHash, ChannelClosing>,
+    pub contracts: Edits<LockHash, Value>,
     pub policy_keys: u32,
     pub me: Option<u32>,
     pub policy_gap: u32,
@@ -280,6 +288,10 @@ impl ChangeSet {
         ChangeSet { closings: BTreeMap::from([(lock, closing)]), ..ChangeSet::default() }
     }
 
+    pub fn contract(lock: LockHash, contract: Option<Value>) -> ChangeSet {
+        ChangeSet { contracts: BTreeMap::from([(lock, contract)]), ..ChangeSet::default() }
+    }
+
     /// Adds `other`, which comes after this change.
     pub fn merge(&mut self, other: ChangeSet) {
         self.rows.raise(&other.rows);
@@ -298,6 +310,7 @@ impl ChangeSet {
         }
         self.policies.extend(other.policies);
         self.closings.extend(other.closings);
+        self.contracts.extend(other.contracts);
         self.policy_keys = self.policy_keys.max(other.policy_keys);
         self.me = self.me.or(other.me);
         self.policy_gap = self.policy_gap.max(other.policy_gap);
@@ -393,6 +406,13 @@ pub struct ChannelClosing {
     pub payout: LockHash,
     /// From this height the payer can take everything back.
     pub refund_height: Height,
+}
+
+impl ChannelClosing {
+    /// The channel's coin.
+    pub fn coin(&self) -> Option<OutPoint> {
+        self.transaction.inputs.first().map(|input| input.outpoint)
+    }
 }
 
 /// A policy with a name. The backup words are not enough to find it again: the owner must keep its text too.

@@ -5,9 +5,11 @@
 //! 1. Add a folder here, with its terms, its state, and a `next_step` that decides from a [`ContractView`] alone. The state implements
 //!    [`ContractState`](crate::files::state_file::ContractState), which keeps it on disk.
 //! 2. Add its command as `wallet/cli/src/commands/mod.rs` says. It implements `Contract` (`wallet/cli/src/commands/contracts/mod.rs`), which carries the steps out.
-//! 3. Describe every case in `README.md` beside this file, and what users must know in the book. Let `tests/wallet-trials/src/deal` play it against the real node.
+//! 3. If it has a deadline, let the wallet keep it and meet it, in [`deadlines`].
+//! 4. Describe every case in `README.md` beside this file, and what users must know in the book. Let `tests/wallet-trials/src/deal` play it against the real node.
 
 pub mod channel;
+pub mod deadlines;
 pub mod swap;
 mod taking;
 
@@ -343,6 +345,10 @@ pub enum ContractError {
     /// Not [`crate::files::wallet_file::FileError::Missing`]: a new wallet has other keys, so creating one does not help.
     #[error("there is no wallet file {}", wallet.display())]
     WalletGone { wallet: PathBuf },
+    #[error("the wallet {} needs its passphrase", wallet.display())]
+    WalletClosed { wallet: PathBuf },
+    #[error("the wallet {} uses another network now", wallet.display())]
+    WalletElsewhere { wallet: PathBuf },
 
     // Swaps.
     #[error("the {what} of the partner's message is not what was agreed")]
@@ -370,7 +376,9 @@ pub enum ContractError {
     Unsigned,
     #[error("this payment adds nothing: {known} TALLY were paid before")]
     NothingNew { known: Amount },
-    #[error("only {left} blocks are left before the payer can take everything back: close the channel now")]
+    #[error(
+        "only {left} blocks are left before the payer can take everything back, so the channel accepts no more payments"
+    )]
     TooLate { left: u32 },
     #[error("the coins would be locked for {left} more blocks, and a channel needs at least {least}: nothing was paid")]
     TooShort { left: u32, least: u32 },

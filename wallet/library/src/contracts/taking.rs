@@ -5,7 +5,7 @@
 //! that. The mempool shows how long the transaction has waited, and what it pays.
 //!
 //! These transactions are not orders. Only the contract knows whether one is still wanted: a late claim reveals the secret, and an old closing
-//! pays too little. So no other command sends them, except the closing of a channel that is about to expire (`channel/closing.rs`).
+//! pays too little. So other commands send one only if [the contract finds it urgent](super::deadlines).
 
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::spending::Preimage;
@@ -54,7 +54,7 @@ impl Taking {
     }
 
     /// The fee of a transaction that takes exactly these coins.
-    fn fee_of(&self, transaction: &Transaction) -> Option<Amount> {
+    pub(super) fn fee_of(&self, transaction: &Transaction) -> Option<Amount> {
         let is_coin = |outpoint| self.coins.iter().any(|coin| coin.outpoint == outpoint);
         let takes_all = transaction.inputs.len() == self.coins.len()
             && transaction.inputs.iter().all(|input| is_coin(input.outpoint));
@@ -72,15 +72,17 @@ impl OnlineWallet {
         place: fn(&mut T) -> &mut Option<Transaction>,
         taking: &Taking,
     ) -> Result<Option<Transaction>> {
-        let last = place(&mut file.state).as_ref();
-        let last = last.and_then(|last| Some((taking.fee_of(last)?, last.outputs.first()?.lock)));
-        let Some(transaction) = self.plan_taking(taking, last)? else { return Ok(None) };
+        let Some(transaction) = self.plan_taking(taking, place(&mut file.state).as_ref())? else { return Ok(None) };
         *place(&mut file.state) = Some(transaction.clone());
         self.save_if_possible(file);
-        // Taking coins must not wait for a disk.
-        let _ = self.wallet.mark_given_out(&transaction);
-        self.nodes.submit_at_any_fee(&transaction)?;
+        self.send_taking(&transaction)?;
         Ok(Some(transaction))
+    }
+
+    pub(super) fn send_taking(&mut self, transaction: &Transaction) -> Result<()> {
+        // Taking coins must not wait for a disk.
+        let _ = self.wallet.mark_given_out(transaction);
+        Ok(self.nodes.submit_at_any_fee(transaction)?)
     }
 
     /// Remembers a transaction that takes coins out of a contract. The chain shows it too, so it is sent even if the
@@ -109,8 +111,9 @@ impl OnlineWallet {
         Ok(None)
     }
 
-    /// The transaction to send now, if one is necessary. `last` is the fee of the last one, and the lock that it pays: every attempt pays the same.
-    fn plan_taking(&mut self, taking: &Taking, last: Option<(Amount, LockHash)>) -> Result<Option<Transaction>> {
+    /// The transaction to send now, if one is necessary. It pays the same lock as the `last` one, and no lower fee.
+    pub(super) fn plan_taking(&mut self, taking: &Taking, last: Option<&Transaction>) -> Result<Option<Transaction>> {
+        let last = last.and_then(|last| Some((taking.fee_of(last)?, last.outputs.first()?.lock)));
         let to = match (taking.rival, last) {
             (Some(Rival::Own(_, to)), _) | (_, Some((_, to))) => to,
             _ => self.wallet.own_lock()?,

@@ -232,6 +232,15 @@ impl PartialTransaction {
         Ok(())
     }
 
+    /// Takes the signature of `key` from the finished form of this transaction.
+    pub(crate) fn copy_signature(&mut self, key: PublicKey, finished: &Transaction) {
+        let sighash = self.sighash();
+        let mut signatures = finished.inputs.iter().flat_map(|input| &input.witness.signatures);
+        if let Some(signature) = signatures.find(|signature| key.verify(&sighash, signature)) {
+            self.insert(key, *signature);
+        }
+    }
+
     fn insert(&mut self, key: PublicKey, signature: Signature) {
         if let Err(position) = self.signatures.binary_search_by_key(&key, |(signer, _)| *signer) {
             self.signatures.insert(position, (key, signature));

@@ -11,6 +11,7 @@ use tally_wallet_library::spending::{FoundOrder, LockedWallet};
 use super::questions;
 use crate::commands::paying::{Report, sign_and_send};
 use crate::commands::{Printed, confirming};
+use crate::deadlines::Skip;
 use crate::options::{Paying, pasted};
 use crate::wait::WaitArgs;
 use crate::{Context, ProgramError, Result};
@@ -38,8 +39,11 @@ pub struct Retry {
 
 pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
     let consent = args.paying.consent;
-    let mut online = context.online()?;
+    let mut online = context.online_without_sending()?;
     online.nodes.limit_calls(args.wait.call_limit_before());
+    if !consent.dry_run {
+        context.meet_deadlines(&mut online, Skip::Nothing);
+    }
     let mut wallet = LockedWallet::lock_and_sync(online, consent.into(), context.sync_options(Scope::Coins))?;
 
     let id = wallet.synced.check_reference(args.order)?;

@@ -1,146 +1,20 @@
-//! A channel's receiver loses all payments if the time lock ends first. So the wallet file keeps the newest payment, and
-//! the wallet closes with it as soon as `channel receive` would refuse further ones. That needs no state file, so every
-//! sync that sends lost payments again does it.
+//! The receiver's last transaction: the wallet signs it, and adds a child if its fee is too low.
 
-use tally_primitives::hash::{LockHash, Txid};
-use tally_primitives::transaction::{Input, OutPoint, Transaction};
+use tally_primitives::hash::LockHash;
+use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::mempool::MempoolEntry;
-use tally_wallet_core::ledger::{ChangeSet, ChannelClosing, Snapshot, spends};
-use tally_wallet_core::orders::Place;
+use tally_wallet_core::ledger::{ChangeSet, ChannelClosing, spends};
 use tally_wallet_core::policies::blocks_until;
 
 use super::{ChannelState, Side, paid_to};
-use crate::contracts::{Deadline, Taking, closing_blocks, is_too_late};
+use crate::contracts::{Deadline, Taking, closing_blocks};
 use crate::events::ChannelEvent;
 use crate::files::state_file::StateFile;
 use crate::payments::partial::PartialInput;
-use crate::payments::{
-    LockedState, OnlineWallet, OrderHandling, Result, SyncOptions, SyncedState, Wallet, channel_name,
-};
-
-/// What has become of a channel's coin.
-enum CoinState {
-    Unspent,
-    /// This unconfirmed transaction spends it.
-    Leaving(Txid),
-    /// A block has spent it, or no block has made it.
-    Gone,
-}
+use crate::payments::{OnlineWallet, Result, Wallet};
 
 impl OnlineWallet {
-    /// [`Wallet::sync`], and then closes the channels that are about to expire.
-    pub fn sync(&mut self, options: SyncOptions<'_>) -> Result<SyncedState> {
-        let synced = self.wallet.sync(&mut self.nodes, options)?;
-        self.close_expiring_channels(&synced.snapshot, options.orders);
-        Ok(synced)
-    }
-
-    /// [`Wallet::lock_and_sync`], and then closes the channels that are about to expire.
-    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<LockedState> {
-        let synced = self.wallet.lock_and_sync(&mut self.nodes, options)?;
-        self.close_expiring_channels(&synced.snapshot, options.orders);
-        Ok(synced)
-    }
-
-    /// A failure is only an event: the owner has asked for something else.
-    pub fn close_expiring_channels(&mut self, snapshot: &Snapshot, orders: OrderHandling) {
-        if orders != OrderHandling::Resend || self.nodes.is_pinned() {
-            return;
-        }
-
-        for (lock, closing) in self.wallet.file.state().closings.clone() {
-            let is_expiring = is_too_late(blocks_until(closing.refund_height, snapshot.height), &self.wallet.params);
-            if is_expiring && let Err(error) = self.close_channel(lock, &closing, snapshot) {
-                self.wallet.events.emit(ChannelEvent::NotClosed {
-                    name: channel_name(&lock),
-                    paid: paid_to(closing.payout, &closing.transaction),
-                    refund_height: closing.refund_height,
-                    reason: error.to_string(),
-                });
-            }
-        }
-    }
-
-    fn close_channel(&mut self, lock: LockHash, closing: &ChannelClosing, snapshot: &Snapshot) -> Result<()> {
-        let tip = snapshot.height;
-        let rival = match self.state_of_coin(closing, snapshot)? {
-            CoinState::Unspent => None,
-            CoinState::Leaving(txid) => Some(self.nodes.raw_transaction(&txid)?),
-            CoinState::Gone => {
-                // Until then, a reorg may bring the coin back while the payment still counts.
-                if Place::at(Some(closing.refund_height), tip) == Place::Final {
-                    self.wallet.file.remember(&ChangeSet::closing(lock, None));
-                }
-                return Ok(());
-            }
-        };
-
-        let paid = paid_to(closing.payout, &closing.transaction);
-        let last = match rival.filter(|rival| paid_to(closing.payout, rival) >= paid) {
-            Some(as_good) => as_good,
-            None => self.send_newest_closing(lock, closing)?,
-        };
-
-        if self.may_be_left_out(&last.txid(), tip)? {
-            self.add_child(&last, closing.payout, closing.refund_height, tip);
-        }
-        Ok(())
-    }
-
-    /// Nobody has agreed to the fee of a child, so it needs a reason: blocks are full, or one has left the closing out.
-    /// Light mode sees no mempool, and cannot tell.
-    fn may_be_left_out(&mut self, closing: &Txid, tip: Height) -> Result<bool> {
-        if self.nodes.light_client().is_some() {
-            return Ok(false);
-        }
-
-        let has_waited = self.waiting_entry(closing)?.is_some_and(|entry| entry.height < tip);
-        Ok(has_waited || self.nodes.ask(|node| node.mempool_queue())?.is_congested())
-    }
-
-    fn state_of_coin(&mut self, closing: &ChannelClosing, snapshot: &Snapshot) -> Result<CoinState> {
-        let inputs = &closing.transaction.inputs;
-        let Some(Input { outpoint, witness }) = inputs.first() else { return Ok(CoinState::Gone) };
-
-        let Some(client) = self.nodes.light_client() else {
-            let (_, coins) = self.wallet.policy_coins(&mut self.nodes, std::slice::from_ref(&witness.policy))?;
-            return Ok(match coins.iter().find(|coin| coin.outpoint == *outpoint) {
-                Some(coin) => coin.spent_by.map_or(CoinState::Unspent, CoinState::Leaving),
-                None => CoinState::Gone,
-            });
-        };
-
-        // Light mode knows every closing, because that pays this wallet. Only filters show the payer's refund.
-        let is_closing = |txid: &Txid| {
-            let transaction = client.transactions().and_then(|known| known.transaction(txid));
-            transaction.is_some_and(|transaction| spends(transaction, *outpoint))
-        };
-        let unconfirmed = snapshot.waiting.iter().map(|record| record.txid).find(is_closing);
-        let is_closed = self.wallet.ledger().records().any(|record| is_closing(&record.txid));
-
-        if is_closed || !client.find_spenders(inputs, closing.refund_height).is_empty() {
-            return Ok(CoinState::Gone);
-        }
-        Ok(unconfirmed.map_or(CoinState::Unspent, CoinState::Leaving))
-    }
-
-    /// Returns what it has sent.
-    fn send_newest_closing(&mut self, lock: LockHash, known: &ChannelClosing) -> Result<Transaction> {
-        // `channel receive` may be storing a better payment. A late closing loses all, so it is also sent without the lock.
-        let _file_lock = self.wallet.lock();
-        let closing = self.wallet.file.state().closings.get(&lock).unwrap_or(known).clone();
-
-        self.nodes.submit(&closing.transaction)?;
-        self.wallet.events.emit(ChannelEvent::Closed {
-            name: channel_name(&lock),
-            paid: paid_to(closing.payout, &closing.transaction),
-            refund_height: closing.refund_height,
-            txid: closing.transaction.txid(),
-        });
-        Ok(closing.transaction)
-    }
-
     /// The transaction that closes a channel. The first call signs it, and saves it in the state file. `None` before the first
     /// payment.
     pub fn prepare_closing(&mut self, file: &mut StateFile<ChannelState>) -> Result<Option<Transaction>> {
@@ -157,7 +31,11 @@ impl OnlineWallet {
 
         match self.speed_up_parent(closing, payout, (deadline, tip)) {
             Ok(None) => {}
-            Ok(Some(child)) => self.wallet.events.emit(ChannelEvent::SpedUp { child: child.txid() }),
+            Ok(Some(child)) => {
+                let remains = Amount::checked_sum(child.outputs.iter().map(|output| output.value)).unwrap_or_default();
+                let fee = paid_to(payout, closing).checked_sub(remains).unwrap_or_default();
+                self.wallet.events.emit(ChannelEvent::SpedUp { child: child.txid(), fee, remains });
+            }
             Err(error) => self.wallet.events.emit(ChannelEvent::NotSpedUp { reason: error.to_string() }),
         }
     }
@@ -173,6 +51,14 @@ impl Wallet {
 
     /// The change that makes the wallet file keep a receiver's newest payment. An old copy of the state file changes nothing.
     pub fn closing_to_keep(&mut self, state: &ChannelState) -> Result<ChangeSet> {
+        Ok(match self.better_closing(state)? {
+            Some(closing) => ChangeSet::closing(state.channel.terms.policy().hash(), Some(closing)),
+            None => ChangeSet::default(),
+        })
+    }
+
+    /// A receiver's newest payment, unless the wallet file has one from the same coin that is as good.
+    pub(in crate::contracts) fn better_closing(&mut self, state: &ChannelState) -> Result<Option<ChannelClosing>> {
         let terms = &state.channel.terms;
         let lock = terms.policy().hash();
 
@@ -180,12 +66,11 @@ impl Wallet {
             spends(&kept.transaction, state.channel.coin) && paid_to(kept.payout, &kept.transaction) >= state.paid
         };
         if state.side == Side::Payer || self.file.state().closings.get(&lock).is_some_and(is_as_good) {
-            return Ok(ChangeSet::default());
+            return Ok(None);
         }
 
-        let Some(transaction) = self.sign_closing(state)? else { return Ok(ChangeSet::default()) };
-        let closing = ChannelClosing { transaction, payout: terms.payout, refund_height: terms.refund_height };
-        Ok(ChangeSet::closing(lock, Some(closing)))
+        let Some(transaction) = self.sign_closing(state)? else { return Ok(None) };
+        Ok(Some(ChannelClosing { transaction, payout: terms.payout, refund_height: terms.refund_height }))
     }
 }
 
@@ -242,8 +127,7 @@ impl OnlineWallet {
             return Ok(None);
         }
         let transaction = self.sweep(&taking, to, fee)?;
-        let _ = self.wallet.mark_given_out(&transaction);
-        self.nodes.submit_at_any_fee(&transaction)?;
+        self.send_taking(&transaction)?;
         Ok(Some(transaction))
     }
 

@@ -235,6 +235,32 @@ impl ChannelState {
         true
     }
 
+    /// Makes `coin` the receiver's coin of the channel, with nothing paid. `funding` has made it.
+    pub(super) fn restart_from(&mut self, funding: Transaction, coin: OutPoint) {
+        let Some(output) = funding.outputs.get(coin.index as usize) else { return };
+
+        self.channel.terms.capacity = output.value;
+        self.channel.coin = coin;
+        self.funding = Some(funding);
+        self.paid = Amount::ZERO;
+        self.latest = None;
+        self.last = None;
+    }
+
+    /// Makes the payment in a signed `closing` the receiver's newest.
+    pub(super) fn adopt(&mut self, closing: &Transaction) {
+        let terms = &self.channel.terms;
+        let paid = self.brings(closing);
+        let Ok(mut payment) = self.channel.division(paid, paid_to(terms.change().hash(), closing)) else { return };
+        payment.copy_signature(terms.payer, closing);
+
+        self.paid = paid;
+        self.latest = Some(payment);
+        if self.last.is_some() {
+            self.last = Some(closing.clone());
+        }
+    }
+
     /// The transaction that spends the channel's coin, and its confirmations. Anybody can send other coins to the same lock: spending them does not
     /// end the channel.
     pub fn end<'a>(&self, view: &'a ContractView) -> Option<&'a (Transaction, u32)> {
@@ -246,7 +272,7 @@ impl ChannelState {
     }
 }
 
-fn paid_to(payout: LockHash, transaction: &Transaction) -> Amount {
+pub(super) fn paid_to(payout: LockHash, transaction: &Transaction) -> Amount {
     let received = transaction.outputs.iter().filter(|output| output.lock == payout);
     Amount::checked_sum(received.map(|output| output.value)).unwrap_or_default()
 }

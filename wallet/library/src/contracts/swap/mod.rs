@@ -7,7 +7,7 @@
 //! [`next_step`] decides from what the two chains show. It knows neither nodes nor wallets. Every transaction is written to the [`SwapState`]'s file
 //! before it is sent, so a step can be repeated after a crash and nothing is paid twice.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tally_primitives::hash::{BlockHash, LockHash, PreimageHash, Txid};
@@ -44,6 +44,25 @@ impl Role {
     /// Orders what belongs to the initiator and to the responder so that this side's comes first, or back again.
     pub fn own_first<T>(self, [first, second]: [T; 2]) -> [T; 2] {
         if self == Role::Initiator { [first, second] } else { [second, first] }
+    }
+}
+
+/// One of the two payments, as this side sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leg {
+    /// This side's payment.
+    Give,
+    /// The partner's payment.
+    Get,
+}
+
+impl Leg {
+    pub fn other(self) -> Leg {
+        if self == Leg::Give { Leg::Get } else { Leg::Give }
+    }
+
+    fn of<T>(self, [give, get]: [T; 2]) -> T {
+        if self == Leg::Give { give } else { get }
     }
 }
 
@@ -136,6 +155,7 @@ impl ContractState for SwapState {
         (self.give_wallet, self.get_wallet) = (known.give_wallet.clone(), known.get_wallet.clone());
         // The claim shows the secret to everybody. This must not be forgotten because a disk failed.
         self.claim = self.claim.take().or_else(|| known.claim.clone());
+        self.secret = self.secret.or(known.secret);
     }
 }
 
@@ -149,6 +169,31 @@ impl SwapState {
     pub fn policies(&self) -> Result<[SpendingPolicy; 2], ContractError> {
         let acceptance = self.acceptance.as_ref().ok_or(ContractError::NotAccepted)?;
         Ok(self.role.own_first([acceptance.first_policy(), acceptance.second_policy()]))
+    }
+
+    pub fn side(&self, leg: Leg) -> &Proposal {
+        leg.of(self.sides())
+    }
+
+    pub fn policy(&self, leg: Leg) -> Result<SpendingPolicy, ContractError> {
+        Ok(leg.of(self.policies()?))
+    }
+
+    pub fn wallet(&self, leg: Leg) -> &Path {
+        leg.of([&self.give_wallet, &self.get_wallet])
+    }
+
+    /// Adopts the secret of another copy of this state, and its claim if that pays a higher fee.
+    pub fn learn_claim(&mut self, other: &SwapState) {
+        self.secret = self.secret.or(other.secret);
+
+        let claims = self.claim.take().into_iter().chain(other.claim.clone());
+        self.claim = claims.min_by_key(|claim| claim.outputs.first().map(|output| output.value));
+    }
+
+    /// Whether the partner may know the secret. A responder knows it only because the partner has revealed it.
+    fn is_secret_out(&self) -> bool {
+        self.claim.is_some() || (self.role == Role::Responder && self.secret.is_some())
     }
 
     /// What identifies the wallet that pays, and the one that receives.
@@ -331,7 +376,7 @@ pub fn next_step(state: &SwapState, give: &Chain, get: &Chain) -> SwapStep {
         };
     }
     let secret = state.secret.or_else(|| revealed(hash, &give.view));
-    if is_taken || is_shown || state.claim.is_some() {
+    if is_taken || is_shown || state.is_secret_out() {
         // The secret is public (here a responder learns it). However late it is, this side must claim now. The partner may be taking the coins back
         // already, but until that is confirmed, the higher fee wins.
         let is_within_reach =
@@ -364,8 +409,7 @@ pub fn next_step(state: &SwapState, give: &Chain, get: &Chain) -> SwapStep {
     }
     let left = blocks_until(partners.refund_height, get.view.tip);
     match (state.role, secret) {
-        // Revealing the secret later than this could lose both payments.
-        (Role::Initiator, Some(secret)) if is_there && left >= get.margin => SwapStep::Claim(secret),
+        (_, Some(secret)) if may_reveal(state, get) => SwapStep::Claim(secret),
         _ if can_refund => SwapStep::Refund,
         _ if paid < own.amount => SwapStep::Wait(SwapWait::Underpaid),
         (Role::Initiator, _) if left >= get.margin => SwapStep::Wait(SwapWait::PartnersPayment),
@@ -386,13 +430,99 @@ pub fn claim_step(state: &SwapState, get: &Chain) -> Option<SwapStep> {
     if is_shown && !is_there {
         return (depth(state, view, true) == 0).then_some(SwapStep::Wait(SwapWait::Confirmation));
     }
-    // A responder knows the secret only because the partner has revealed it.
-    let is_out = is_shown || state.claim.is_some() || state.role == Role::Responder;
-    let may_show = state.funding.is_some()
-        && view.funds(state.confirmations) >= partners.amount.max(DUST_LIMIT)
-        && claim_deadline(state, get).left >= get.margin;
+    let is_out = is_shown || state.is_secret_out();
+    let may_show = state.funding.is_some() && may_reveal(state, get);
     let is_within_reach = is_there || view.contested_payment(partners.amount).is_some();
     (is_within_reach && (is_out || may_show)).then_some(SwapStep::Claim(secret))
+}
+
+/// Whether the initiator may begin her claim. Revealing the secret later than this could lose both payments.
+fn may_reveal(state: &SwapState, get: &Chain) -> bool {
+    state.role == Role::Initiator
+        && get.view.funds(state.confirmations) >= state.side(Leg::Get).amount.max(DUST_LIMIT)
+        && claim_deadline(state, get).left >= get.margin
+}
+
+/// Whether this side's payment is in its contract, and the time lock has ended.
+pub(super) fn can_refund(state: &SwapState, give: &Chain) -> bool {
+    let view = &give.view;
+    view.tip.next() >= state.side(Leg::Give).refund_height && view.payment(state.paid(&view.lock)).is_some()
+}
+
+/// The next step on this side's chain while the partner's chain cannot be seen. A responder without the secret cannot
+/// have claimed, and his refund must not wait for the other network's node either.
+pub fn refund_step(state: &SwapState, give: &Chain) -> Option<SwapStep> {
+    if revealed(&state.offer.hash, &give.view).is_some() {
+        return None;
+    }
+    if !give.view.spent_by.is_empty() {
+        return (depth(state, &give.view, false) == 0).then_some(SwapStep::Wait(SwapWait::Confirmation));
+    }
+    (state.role == Role::Responder && state.secret.is_none() && can_refund(state, give)).then_some(SwapStep::Refund)
+}
+
+/// A step that cannot wait for the swap's own command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UrgentStep {
+    Claim(Preimage),
+    /// The claim is unconfirmed, and may need a higher fee.
+    BumpClaim,
+    Refund,
+    /// The refund is unconfirmed, and may need a higher fee.
+    BumpRefund,
+}
+
+impl UrgentStep {
+    /// The payment whose coins it takes.
+    pub fn leg(self) -> Leg {
+        match self {
+            UrgentStep::Claim(_) | UrgentStep::BumpClaim => Leg::Get,
+            UrgentStep::Refund | UrgentStep::BumpRefund => Leg::Give,
+        }
+    }
+}
+
+/// The next step, if it is urgent. A chain is `None` if its node does not answer. The `state` must have the secret only
+/// if that is out.
+pub(super) fn urgent_step(state: &SwapState, give: Option<&Chain>, get: Option<&Chain>) -> Option<UrgentStep> {
+    let step = match (give, get) {
+        (Some(give), Some(get)) => next_step(state, give, get),
+        (Some(give), None) => refund_step(state, give)?,
+        (None, Some(get)) => claim_step(state, get)?,
+        (None, None) => return None,
+    };
+
+    let has_claimed = get.is_some_and(|get| revealed(&state.offer.hash, &get.view).is_some());
+    match step {
+        SwapStep::Claim(secret) => Some(UrgentStep::Claim(secret)),
+        // With her secret, the initiator would claim instead.
+        SwapStep::Refund if get.is_some_and(|get| may_reveal(state, get)) => None,
+        SwapStep::Refund => Some(UrgentStep::Refund),
+        SwapStep::Wait(SwapWait::Confirmation) if has_claimed => Some(UrgentStep::BumpClaim),
+        SwapStep::Wait(SwapWait::Confirmation) => Some(UrgentStep::BumpRefund),
+        _ => None,
+    }
+}
+
+/// The confirmations of what has ended the swap for this side: its claim, its refund, or its loss. 0 while it is open,
+/// as far as these chains show.
+pub(super) fn ending_depth(state: &SwapState, give: Option<&Chain>, get: Option<&Chain>) -> u32 {
+    // Only the payment counts. Taking a smaller coin of a contract does not end the swap.
+    let taken = |chain: Option<&Chain>, amount, with_secret| match chain.map(|chain| &chain.view) {
+        Some(view) if view.payment(amount).is_none() && view.contested_payment(amount).is_none() => {
+            depth(state, view, with_secret)
+        }
+        _ => 0,
+    };
+    let paid = give.map_or(Amount::ZERO, |give| state.paid(&give.view.lock));
+    let expected = state.side(Leg::Get).amount;
+
+    // The partner can take this side's payment while this side takes a smaller coin back.
+    let is_taken = give.is_some_and(|give| revealed(&state.offer.hash, &give.view).is_some());
+    let refunded = if is_taken { 0 } else { taken(give, paid, false) };
+    let claimed = taken(get, expected, true);
+    let lost = taken(give, paid, true).min(taken(get, expected, false));
+    claimed.max(refunded).max(lost)
 }
 
 /// The confirmations of the transactions that have taken coins with the secret, or of those that have taken them back; 0 if there are none.

@@ -22,7 +22,7 @@ use self::incoming::{follow_incoming, report_incoming};
 use self::news::{describe_forgotten, unanswered_in};
 use self::update::OrderUpdate;
 use super::synced_state::{Refusals, observe};
-use super::{LockedState, Result, SyncedState, Wallet, history};
+use super::{LockedState, OnlineWallet, Result, SyncedState, Wallet, history};
 use crate::events::{PaymentEvent, SourceEvent};
 use crate::files::wallet_file::FileError;
 use crate::sources::{Nodes, Scope};
@@ -106,6 +106,18 @@ impl Wallet {
 
     fn report_unanswered(&self) {
         self.events.emit_all(unanswered_in(&self.file.state().book, |_| true));
+    }
+}
+
+impl OnlineWallet {
+    /// [`Wallet::sync`] with this wallet's nodes.
+    pub fn sync(&mut self, options: SyncOptions<'_>) -> Result<SyncedState> {
+        self.wallet.sync(&mut self.nodes, options)
+    }
+
+    /// [`Wallet::lock_and_sync`] with this wallet's nodes.
+    pub fn lock_and_sync(&mut self, options: SyncOptions<'_>) -> Result<LockedState> {
+        self.wallet.lock_and_sync(&mut self.nodes, options)
     }
 }
 

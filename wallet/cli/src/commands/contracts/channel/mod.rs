@@ -255,8 +255,9 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
     }
     // If the payer replaces it, its inputs show whether it can still be confirmed.
     state.funding = Some(online.nodes.raw_transaction(&state.channel.coin.txid)?);
-    let _lock = online.wallet.lock()?;
-    let file = write_down(context, &options.state, state, &view, &online.wallet)?;
+    let lock = online.wallet.lock()?;
+    let file = write_down(context, &options.state, state, &view, &mut online.wallet)?;
+    online.wallet.file.update_locked(&lock, &online.wallet.channel_to_keep(&file))?;
     online.remember_channel(&file.state.channel.terms)?;
     Channel::new(context, file, OpenWallet::holding(context, online)).shown("open", view.tip, None)
 }
@@ -265,7 +266,12 @@ fn accept(context: &Context, options: &AcceptChannel) -> Result<ShownChannel> {
 fn check_coin(state: &ChannelState, view: &ContractView, params: &Params) -> Result<(), ContractError> {
     let OpenChannel { terms, coin, .. } = &state.channel;
     let found = view.unspent.iter().find(|input| input.outpoint == *coin && input.spent.value == terms.capacity);
+    let left = blocks_until(terms.refund_height, view.tip);
     let depth = match found {
+        // The wallet has just closed it.
+        None if is_too_late(left, params) && view.contested.iter().any(|(input, _)| input.outpoint == *coin) => {
+            return Err(ContractError::TooLate { left });
+        }
         None => {
             let problem = "its coin is not on the chain, or spent (a new transaction takes a moment to arrive)";
             return Err(ContractError::Unacceptable { problem: problem.to_owned() });
@@ -276,7 +282,6 @@ fn check_coin(state: &ChannelState, view: &ContractView, params: &Params) -> Res
         let problem = format!("its coin has {depth} confirmations and needs {}; try again later", state.confirmations);
         return Err(ContractError::Unacceptable { problem });
     }
-    let left = blocks_until(terms.refund_height, view.tip);
     if is_too_late(left, params) {
         return Err(ContractError::TooLate { left });
     }
@@ -286,6 +291,7 @@ fn check_coin(state: &ChannelState, view: &ContractView, params: &Params) -> Res
 fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
     let mut channel = Channel::open(context, &options.state, Some(Side::Payer))?;
     if options.amount.is_some() || options.total.is_some() {
+        channel.meet_deadlines()?;
         channel.check_can_pay()?;
     }
     let online = channel.wallet.online()?;
@@ -306,13 +312,17 @@ fn pay(context: &Context, options: &PayChannel) -> Result<Printed> {
 fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> {
     let payment = PartialTransaction::read(&read_text(&options.payment)?)?;
     let mut channel = Channel::open(context, &options.state, Some(Side::Receiver))?;
+    channel.meet_deadlines()?;
+
     let online = channel.wallet.online()?;
     // First, because waiting for it takes time, in which another command may close the channel.
     let lock = online.wallet.lock()?;
     channel.file.read_again()?;
     let state = &mut channel.file.state;
-    let (paid, latest) = state.channel.check(&payment, state.paid)?;
     let view = online.look(&state.channel.terms.policy())?;
+    online.adopt_best_payment(state, &view)?;
+
+    let (paid, latest) = state.channel.check(&payment, state.paid)?;
     check_coin(state, &view, &online.wallet.params)?;
     online.remember_channel(&state.channel.terms)?;
     // Earlier versions did not write it down.
@@ -323,7 +333,8 @@ fn receive(context: &Context, options: &ReceiveChannel) -> Result<ShownChannel> 
     (state.paid, state.latest, state.last) = (paid, Some(latest), None);
 
     // The wallet file comes first, so that it never closes with less than the state file has.
-    let changes = online.wallet.closing_to_keep(state)?;
+    let mut changes = online.wallet.closing_to_keep(state)?;
+    changes.merge(online.wallet.channel_to_keep(&channel.file));
     online.wallet.file.update_locked(&lock, &changes)?;
     channel.file.save()?;
 
@@ -342,7 +353,7 @@ fn write_down(
     path: &Path,
     state: ChannelState,
     view: &ContractView,
-    wallet: &Wallet,
+    wallet: &mut Wallet,
 ) -> Result<StateFile<ChannelState>> {
     let is_same_channel = |old: &StateFile<ChannelState>| {
         old.state.side == Side::Receiver && old.state.channel.terms.policy().hash() == view.lock
@@ -366,7 +377,8 @@ fn write_down(
     if file.state.channel.coin == state.channel.coin {
         return Err(ContractError::Accepted.into());
     }
-    check_replaced(&file.state, &state, view, margin_blocks(&wallet.params))?;
+    let has_payments = file.state.latest.is_some() || !wallet.best_closings(&view.lock).is_empty();
+    check_replaced(&file.state, &state, view, if has_payments { margin_blocks(&wallet.params) } else { 1 })?;
     let lost = file.state.paid;
     file.state = state;
     file.save()?;
@@ -381,12 +393,12 @@ fn write_down(
 /// The payments in the old state are worth nothing only if their coin can never exist: a block must have a transaction that spends the same coins as
 /// the old first one (a double spend). Otherwise a payer could make the receiver forget payments with a second coin.
 ///
-/// A reorganisation could still confirm the old one, and no other file has its payments. So they need `margin` blocks.
+/// A reorganisation could still confirm the old one, and its payments are forgotten. So that block needs `least` confirmations.
 fn check_replaced(
     old: &ChannelState,
     new: &ChannelState,
     view: &ContractView,
-    margin: u32,
+    least: u32,
 ) -> Result<(), ContractError> {
     let is_replaced = match (&old.funding, &new.funding) {
         (Some(first), Some(other)) => replacement_pays(first, other, &view.lock).is_some(),
@@ -395,7 +407,6 @@ fn check_replaced(
     };
     let coin = view.unspent.iter().find(|input| input.outpoint == new.channel.coin);
     let depth = coin.map_or(0, |coin| confirmations(coin.height, view.tip));
-    let least = if old.latest.is_some() { margin } else { 1 };
     let problem = match is_replaced {
         true if depth >= least => return Ok(()),
         true => format!(

@@ -20,6 +20,7 @@ use tally_wallet_library::sources::NodesError;
 use super::{EndChannel, HeldCoins, ShownChannel, Slow};
 use crate::advice::{AdvisedCommand, ShownTxid};
 use crate::commands::contracts::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
+use crate::deadlines::Skip;
 use crate::outbid::find_outbid;
 use crate::{Context, ProgramError, Result, command_for};
 
@@ -82,6 +83,16 @@ impl<'a> Channel<'a> {
 
     pub fn new(context: &'a Context, file: StateFile<ChannelState>, wallet: OpenWallet) -> Channel<'a> {
         Channel { context, file, wallet, wish: Wish::Keep, is_patient: true, has_unsaved_opening: false }
+    }
+
+    /// Lets the wallet keep this channel, and does what is urgent for all its contracts. A wish to end this one comes first.
+    pub fn meet_deadlines(&mut self) -> Result<()> {
+        let online = self.wallet.online()?;
+        online.wallet.file.remember(&online.wallet.channel_to_keep(&self.file));
+
+        let lock = self.file.state.channel.terms.policy().hash();
+        self.context.meet_deadlines(online, if self.wish == Wish::End { Skip::Contract(lock) } else { Skip::Nothing });
+        Ok(())
     }
 
     /// `wallet bump` replaces the payment that the payer has written down. Then the coin of the new one is the channel's.
@@ -196,6 +207,7 @@ impl Contract for Channel<'_> {
         self.file.refresh();
         let mut view = self.wallet.online()?.look(&self.file.state.channel.terms.policy())?;
         self.follow_bump(&view)?;
+        self.wallet.online()?.adopt_best_payment(&mut self.file.state, &view)?;
         let (capacity, coin) = (self.file.state.channel.terms.capacity, self.file.state.channel.coin);
         if self.file.state.side == Side::Payer && !view.has_seen(coin) {
             let online = self.wallet.online()?;
@@ -280,10 +292,16 @@ impl Contract for Channel<'_> {
     }
 
     fn take_step(&mut self) -> Result<ShownChannel> {
-        if self.wish == Wish::End && self.file.state.side == Side::Receiver && self.file.state.latest.is_none() {
+        self.wallet.open(self.context)?;
+        self.meet_deadlines()?;
+
+        let ChannelState { side, channel, latest, .. } = &self.file.state;
+        let is_closing = self.wish == Wish::End && *side == Side::Receiver;
+        let wallet = &mut self.wallet.online()?.wallet;
+        if is_closing && latest.is_none() && wallet.best_closings(&channel.terms.policy().hash()).is_empty() {
             return Err(ContractError::NothingPaid.into());
         }
-        self.wallet.open(self.context)?;
+
         let shown = advance(&self.context.notices, self)?;
         let (from, tip) = (shown.refund_height, shown.height);
         if self.wish == Wish::End && !self.is_patient && shown.is_open() && tip.next() < from {

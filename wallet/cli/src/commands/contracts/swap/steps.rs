@@ -8,8 +8,9 @@ use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
 use tally_process::shell;
+use tally_wallet_library::contracts::deadlines::KeptSwap;
 use tally_wallet_library::contracts::swap::{
-    Chain, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, revealed,
+    Chain, Leg, Role, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, refund_step, revealed,
 };
 use tally_wallet_library::contracts::{ContractError, ContractView, margin_blocks};
 use tally_wallet_library::files::replace::FileLock;
@@ -19,6 +20,7 @@ use tally_wallet_library::payments::{OnlineWallet, WalletError, swap_name};
 use super::{NextSwap, terms};
 use crate::advice::{AdvisedCommand, ShownTxid};
 use crate::commands::contracts::{Contract, OpenWallet, Risk, advance, command_with, find_wallet, until_over};
+use crate::deadlines::Skip;
 use crate::person::file_or_person;
 use crate::{Context, Result, command_for, prompt};
 
@@ -217,6 +219,8 @@ pub(super) struct Swap<'a> {
     pub policies: [SpendingPolicy; 2],
     /// Whether the owner has agreed to the first payment.
     has_agreed: bool,
+    /// Whether a node has seen the secret.
+    is_secret_public: bool,
 }
 
 pub(super) fn next(context: &Context, options: &NextSwap) -> Result<SwapProgress> {
@@ -231,7 +235,7 @@ impl<'a> Swap<'a> {
         let other = options.other_wallet.as_deref().map(|typed| file_or_person(typed, &context.notices)).transpose()?;
         let find = |recorded, owner| find_wallet(context, other.as_deref(), &options.state, recorded, owner);
         let [give, get] = [find(give_wallet, owners[0])?, find(get_wallet, owners[1])?].map(OpenWallet::new);
-        Ok(Swap { context, file, give, get, policies, has_agreed: options.yes })
+        Ok(Swap { context, file, give, get, policies, has_agreed: options.yes, is_secret_public: false })
     }
 
     /// Takes the next step on the partner's network, if one is due. The other network's node may be down.
@@ -246,6 +250,53 @@ impl<'a> Swap<'a> {
         }
     }
 
+    /// Takes the next step on this side's network, if one is due. The other network's node may be down.
+    fn refund_alone(&mut self) -> Result<Option<SwapProgress>> {
+        let online = self.give.online()?;
+        let view = online.look(&self.policies[0])?;
+        let give = Chain::new(&online.wallet.params, view);
+        match refund_step(&self.file.state, &give) {
+            Some(SwapStep::Refund) => self.refund(&give.view).map(Some),
+            Some(_) => self.wait_for_refund(&give).map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Does what is urgent for the other contracts of both wallets, and learns what other commands have done for this one.
+    fn meet_deadlines(&mut self) {
+        for (wallet, policy) in [&mut self.give, &mut self.get].into_iter().zip(&self.policies) {
+            let Some(online) = &mut wallet.online else { continue };
+            self.context.meet_deadlines(online, Skip::Contract(policy.hash()));
+            if let Some(kept) = online.wallet.kept_swap(&policy.hash()) {
+                self.file.state.learn_claim(&kept.state);
+            }
+        }
+    }
+
+    /// The swap as the wallet of this leg should keep it. `None` while a wallet is closed that this needs.
+    fn to_keep(&self, leg: Leg) -> Option<KeptSwap> {
+        let get = &self.get.online.as_ref()?.wallet;
+        let wallet = if leg == Leg::Give { &self.give.online.as_ref()?.wallet } else { get };
+
+        let known = wallet.kept_swap(&self.file.state.policy(leg).ok()?.hash());
+        let mut kept = KeptSwap::new(&self.file, known, &get.params);
+        if self.is_secret_public || self.file.state.role == Role::Responder {
+            kept.state.learn_claim(&self.file.state);
+        }
+        Some(kept)
+    }
+
+    /// Lets both wallets keep a swap that this side has paid into. It waits for no lock: the next look tries again.
+    fn keep(&mut self, is_over: bool) {
+        for leg in [Leg::Give, Leg::Get] {
+            let Some(kept) = self.to_keep(leg).filter(|kept| kept.state.funding.is_some()) else { continue };
+            let open = if leg == Leg::Give { &mut self.give } else { &mut self.get };
+            if let Some(OnlineWallet { wallet, .. }) = &mut open.online {
+                wallet.file.remember(&wallet.swap_to_keep(&KeptSwap { is_over: is_over || kept.is_over, ..kept }));
+            }
+        }
+    }
+
     /// The name of this side's contract in the wallet.
     pub fn name(&self) -> String {
         swap_name(&self.file.state.offer.hash)
@@ -257,6 +308,15 @@ impl<'a> Swap<'a> {
             self.context.notices.say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
             prompt::agree("Pay now?", self.has_agreed, "nothing was paid")?;
             self.has_agreed = true;
+        }
+        Ok(())
+    }
+
+    /// Nothing is paid until the wallet that receives knows its deadline.
+    fn prepare_receiving_wallet(&mut self) -> Result<()> {
+        if let Some(kept) = self.to_keep(Leg::Get).filter(|_| self.file.state.funding.is_none()) {
+            let wallet = &mut self.get.online()?.wallet;
+            wallet.file.update(&wallet.swap_to_keep(&kept))?;
         }
         Ok(())
     }
@@ -281,7 +341,10 @@ impl<'a> Swap<'a> {
                 transaction
             }
         };
-        let transaction = give.send_funding(&mut synced, &transaction, command_with("swap next", &self.file.path))?;
+        self.keep(false);
+
+        let command = command_with("swap next", &self.file.path);
+        let transaction = self.give.online()?.send_funding(&mut synced, &transaction, command)?;
         let message = format!(
             "Paid {amount} TALLY into the swap, in transaction {}.\nIf the partner does not answer, you can take them back from \
              block {refund_height}.\nNext: `wallet swap next {}` when there are new blocks.",
@@ -304,6 +367,10 @@ impl<'a> Swap<'a> {
         if revealed(&self.file.state.offer.hash, &get.view).is_some() {
             return self.wait_for_claim(get);
         }
+        self.wait_for_refund(give)
+    }
+
+    fn wait_for_refund(&mut self, give: &Chain) -> Result<SwapProgress> {
         let online = self.give.online()?;
         let own = online.own_waiting(&give.view)?;
         let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &give.view)) };
@@ -317,6 +384,8 @@ impl<'a> Swap<'a> {
         self.file.state.secret = Some(secret);
         let claim = self.get.online()?.take_out(&mut self.file, |state| &mut state.claim, &taking)?;
         let Some(claim) = claim else { return Ok(SwapProgress::look_again()) };
+        self.is_secret_public = true;
+
         let race = match taking.rival {
             None => "",
             Some(_) => {
@@ -334,6 +403,8 @@ impl<'a> Swap<'a> {
 
     /// The claim is unconfirmed while the partner's time lock runs: raises its fee if necessary.
     fn wait_for_claim(&mut self, get: &Chain) -> Result<SwapProgress> {
+        self.is_secret_public = true;
+
         let online = self.get.online()?;
         let own = online.waiting_claim(&self.file.state, get)?;
         let Some((last, taking)) = own else { return Ok(SwapProgress::still_waiting(online, &get.view)) };
@@ -375,6 +446,7 @@ impl Contract for Swap<'_> {
         Ok(match step {
             SwapStep::Fund => {
                 self.ask()?;
+                self.prepare_receiving_wallet()?;
                 Risk::Twice
             }
             _ => Risk::None,
@@ -399,16 +471,19 @@ impl Contract for Swap<'_> {
         }
     }
 
-    /// Claims the partner's coins even if the node or the wallet of this side's network fails: the partner's time lock does not wait for them.
+    /// Claims or refunds even if the node or the wallet of the other network fails: the partner's time lock does not wait for them.
     fn take_step(&mut self) -> Result<SwapProgress> {
         let opened = self.get.open(self.context).and_then(|()| self.give.open(self.context));
-        opened.and_then(|()| advance(&self.context.notices, self)).or_else(|error| match self.claim_alone() {
-            Ok(Some(progress)) => {
-                self.context.notices.warning(error);
-                Ok(progress)
-            }
-            _ => Err(error),
-        })
+        self.meet_deadlines();
+
+        let progress = opened.and_then(|()| advance(&self.context.notices, self)).or_else(|error| {
+            let alone = self.claim_alone().ok().flatten().or_else(|| self.refund_alone().ok().flatten());
+            let Some(progress) = alone else { return Err(error) };
+            self.context.notices.warning(error);
+            Ok(progress)
+        });
+        self.keep(progress.as_ref().is_ok_and(SwapProgress::is_over));
+        progress
     }
 
     fn waits_for(progress: &mut SwapProgress) -> Option<String> {
