@@ -7,7 +7,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::{Amount, Height};
 use tally_process::lines::draw_progress;
 use tally_process::shell;
-use tally_wallet_core::ledger::{GAP_LIMIT, RESTORE_GAP};
+use tally_wallet_core::ledger::RESTORE_GAP;
 use tally_wallet_core::orders::safeguards::BlindSpot;
 use tally_wallet_library::events::{
     Absence, ChannelEvent, Difference, Disagreement, EventSink, FileEvent, HeldBack, Loss, Obstacle, Outcome,
@@ -75,8 +75,8 @@ impl EventPrinter {
                 self.command
             )),
             WalletEvent::AddressReused => self.notices.warning(format_args!(
-                "this address was given out before. A new one would come after {GAP_LIMIT} unused addresses, where a \
-                 watch-only wallet or another copy does not look; `{} address --new` shows one anyway",
+                "this address was given out before. A new one would come after {RESTORE_GAP} unused addresses, where \
+                 a watch-only wallet or another copy does not look; `{} address --new` shows one anyway",
                 self.command
             )),
             WalletEvent::AddressNotSaved(error) => self.notices.warning(format_args!(

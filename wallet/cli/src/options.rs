@@ -126,7 +126,8 @@ const MAX_GAP: i64 = 100_000;
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct GapOption {
-    /// Gap limit: the search for transactions ends after this many unused addresses in a row [default: 1000]
+    /// Gap limit: the first search ends after this many unused addresses in a row. A wallet always looks at least 1000
+    /// receiving addresses ahead [default: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(i64::from(GAP_LIMIT)..=MAX_GAP))]
     gap: Option<u32>,
 }

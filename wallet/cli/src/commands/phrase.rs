@@ -11,7 +11,7 @@ use tally_primitives::params::Params;
 use tally_process::secrets::TypedSecret;
 use tally_wallet_core::keys::words::{earlier_extensions, normal_spelling, without_margins};
 use tally_wallet_core::keys::{Account, Addresses, Backup, CoinType, Words};
-use tally_wallet_core::ledger::{ChangeSet, Ledger, Rows};
+use tally_wallet_core::ledger::{ChangeSet, Ledger, Rows, SearchWindow};
 use tally_wallet_library::payments::WalletError;
 use tally_wallet_library::sources::{Nodes, Scope, scan_chain};
 use zeroize::Zeroizing;
@@ -146,9 +146,8 @@ fn find_payments(
 pub(super) fn is_used(backup: &Backup, params: &Params, gap: u32, nodes: &mut Nodes) -> Result<bool> {
     let account = Account::derive(&backup.words.seed(&backup.extension), CoinType::from(&params.address_prefix))?;
     let mut addresses = Addresses::new(&account, params.address_prefix.clone());
-    let mut rows = Rows::default();
-    rows.look_beyond(gap);
-    let snapshot = scan_chain(&mut addresses, &mut Ledger::default(), rows, Scope::Addresses, nodes, None)?;
+    let window = SearchWindow::with_gap(Rows::default(), gap);
+    let snapshot = scan_chain(&mut addresses, &mut Ledger::default(), window, Scope::Addresses, nodes, None)?;
     Ok(snapshot.changes != ChangeSet::default())
 }
 

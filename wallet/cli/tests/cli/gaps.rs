@@ -63,6 +63,16 @@ fn the_first_search_looks_beyond_unpaid_requests() {
 }
 
 #[test]
+fn a_copy_finds_payments_beyond_unpaid_requests() {
+    let (home, node, ..) = two_wallets("copy");
+    std::fs::copy(home.path("alice"), home.path("copy")).unwrap();
+    std::fs::copy(home.path("alice.toml"), home.path("copy.toml")).unwrap();
+
+    pay_far(&home, &node, &[RESTORE_GAP - 1]);
+    assert_eq!(confirmed(&home, "copy"), TALLY);
+}
+
+#[test]
 fn the_first_search_waits_for_a_node_and_ends() {
     let (home, node, ..) = two_wallets("offline");
     pay_far(&home, &node, &[24]);
@@ -108,7 +118,6 @@ fn a_payment_that_never_confirmed_closes_no_gap() {
     assert!(balance.stderr.contains("would not find 50.00000000 TALLY"), "{balance:?}");
     let short = restore(&home, &node, "short", &[]);
     assert!(short.stderr.contains("note: no payment to this wallet was found"), "{short:?}");
-    assert_eq!(confirmed(&home, "short"), 0);
     let far = restore(&home, &node, "far", &["--gap", "1001"]).stderr;
     assert!(far.starts_with("warning: this address was given out before") && far.lines().count() == 1, "{far}");
     assert_eq!(confirmed(&home, "far"), 50 * TALLY);

@@ -50,7 +50,7 @@ fn a_cache_without_a_mark_is_replaced() {
     node.ledger().calls.clear();
     assert_eq!(balance().stderr, "");
     let asked_since = node.ledger().calls.iter().filter(|call| *call == "getaddresshistory").count();
-    assert_eq!(asked_since, 1, "an old cache saves as much as a new one");
+    assert_eq!(asked_since, 2, "an old cache saves as much as a new one: the addresses take two calls");
     home.run(&["--wallet", "w", "send", &address, "1", "--yes"]);
     for _ in 0..20 {
         node.mine();

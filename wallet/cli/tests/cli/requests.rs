@@ -49,17 +49,14 @@ fn a_restore_finds_the_plain_address() {
     node.pay(&first, 1_000, Some(40), false);
     let invoices = Vec::from_iter((0..20).map(|number| address(&home, &["receive", "--label", &number.to_string()])));
 
-    let reused = home.run(&["-w", "alice", "address"]);
-    assert!(reused.stderr.starts_with("warning: this address was given out before"), "{reused:?}");
-    assert_eq!(reused.stdout.trim(), first, "an address without a label books nobody wrongly");
-
-    node.pay(&invoices[0], 2_000, Some(41), false);
-    let next = address(&home, &["address"]);
+    let plain = home.run(&["-w", "alice", "address"]);
+    assert_eq!(plain.stderr, "");
+    let next = plain.stdout.trim().to_owned();
     assert!(next != first && !invoices.contains(&next));
 
     node.pay(&next, 4_000, Some(42), false);
     home.restore("copy", &node, &home.run(&["-w", "alice", "words", "--yes"]).stdout).json();
-    assert_eq!(home.run(&["-w", "copy", "balance", "--json"]).json()["confirmed"], 7_000);
+    assert_eq!(home.run(&["-w", "copy", "balance", "--json"]).json()["confirmed"], 5_000);
 }
 
 #[test]

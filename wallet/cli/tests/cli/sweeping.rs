@@ -69,7 +69,7 @@ fn what_was_swept_is_found_from_the_words() {
     let old = home.create("old", &node);
     home.create("new", &node);
     node.pay(&old, 2 * TALLY, Some(40), false);
-    // More unused addresses than a restored wallet scans.
+    // More unused addresses than the smallest gap.
     let mut last = String::new();
     for _ in 0..21 {
         last = home.run(&["--wallet", "new", "address", "--new"]).stdout;

@@ -6,7 +6,7 @@ use tally_primitives::hash::LockHash;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::{Amount, Height, Timestamp};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, Words};
-use tally_wallet_core::ledger::{Balance, CoinStatus, Ledger, Rows, Snapshot};
+use tally_wallet_core::ledger::{Balance, CoinStatus, GAP_LIMIT, Ledger, Rows, SearchWindow, Snapshot};
 use tally_wallet_library::sources::light::chain::HeaderChain;
 use tally_wallet_library::sources::light::memory::Findings;
 use tally_wallet_library::sources::light::sync::{Found, Outside, Peer, synchronise};
@@ -43,6 +43,7 @@ pub struct TestWallet {
     pub account: Account,
     pub addresses: Addresses,
     pub rows: Rows,
+    pub gap: u32,
     pub chain: HeaderChain,
     pub findings: Findings,
     pub ledger: Ledger,
@@ -59,6 +60,7 @@ impl TestWallet {
             addresses: Addresses::new(&account, params().address_prefix),
             account,
             rows: Rows::default(),
+            gap: GAP_LIMIT,
             chain: HeaderChain::new(params()),
             findings: Findings::default(),
             ledger: Ledger::default(),
@@ -93,7 +95,8 @@ impl TestWallet {
         let mut known: Vec<Peer> = (0..peers.len()).map(named).collect();
         let state = (&mut self.chain, &mut self.findings);
         let mut calls = TestCalls { peers, answers: VecDeque::new(), heard: BTreeSet::new() };
-        let found = synchronise(&mut self.addresses, self.rows, state, &mut known, &mut calls, now).unwrap();
+        let window = SearchWindow::with_gap(self.rows, self.gap);
+        let found = synchronise(&mut self.addresses, window, state, &mut known, &mut calls, now).unwrap();
         let no_peer = LightError::NoPeer { reasons: Vec::new(), is_clock_doubtful: false };
         let result = found.ok_or(no_peer).map(|Found { update, changes, .. }| {
             let snapshot = self.ledger.apply(update).unwrap();
@@ -174,6 +177,17 @@ fn addresses_are_found_in_any_payment_order() {
     chain.mine(vec![far]);
     let snapshot = wallet.sync_honestly(&chain);
     assert_eq!((total(&snapshot), snapshot.history.len()), (13, 13));
+}
+
+#[test]
+fn a_wider_gap_searches_old_filters_again() {
+    let mut wallet = TestWallet::new();
+    let mut chain = TestChain::new();
+    chain.mine(vec![wallet.paid(150, 7)]).mine_empty(2);
+    assert_eq!(total(&wallet.sync_honestly(&chain)), 0);
+
+    wallet.gap = 200;
+    assert_eq!(total(&wallet.sync_honestly(&chain)), 7);
 }
 
 #[test]

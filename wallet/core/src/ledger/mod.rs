@@ -22,7 +22,7 @@ pub use coins::{
 };
 pub use state::{
     ChangeSet, ChannelClosing, EndedPayment, GAP_LIMIT, Import, KnownPolicy, NotedPayment, OnNetwork, RESTORE_GAP, Row,
-    Rows, State, export_labels, import_labels,
+    Rows, SearchWindow, State, export_labels, import_labels,
 };
 pub use upgrade::OldPayments;
 

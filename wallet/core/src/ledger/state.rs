@@ -318,11 +318,11 @@ impl ChangeSet {
     }
 }
 
-/// After this many unused addresses in a row a sync stops looking (BIP 44).
+/// After this many unused change addresses in a row a sync stops looking (BIP 44).
 pub const GAP_LIMIT: u32 = 20;
 
-/// The gap of the first search of a wallet that knows only its keys. The original may have given out many addresses
-/// that nobody has paid.
+/// The gap for receiving addresses, because another copy of the wallet may have given out many that nobody has paid.
+/// The first search of a wallet that knows only its keys also uses it for change.
 pub const RESTORE_GAP: u32 = 1000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -344,7 +344,7 @@ impl Row {
         self.used.max(self.revealed)
     }
 
-    /// Where the search for payments ends: a gap beyond all known addresses.
+    /// The end of the known addresses and the next [`GAP_LIMIT`]. A sync looks further: see [`SearchWindow`].
     pub fn horizon(self) -> u32 {
         self.next_new().saturating_add(GAP_LIMIT)
     }
@@ -361,12 +361,35 @@ impl Rows {
             row.revealed = row.revealed.max(other.revealed);
         }
     }
+}
 
-    /// Moves the horizons to `gap` addresses after the last paid ones.
-    pub fn look_beyond(&mut self, gap: u32) {
-        for row in [&mut self.receive, &mut self.change] {
-            row.revealed = row.revealed.max(row.used.saturating_add(gap).saturating_sub(GAP_LIMIT));
-        }
+/// The addresses that a search for payments covers: the known ones, and a gap of unused ones after them.
+#[derive(Clone, Copy, Debug)]
+pub struct SearchWindow {
+    /// The search raises them when it finds a payment, which moves the window on.
+    pub rows: Rows,
+    gaps: Both<u32>,
+}
+
+impl SearchWindow {
+    /// The window of every sync.
+    pub fn usual(rows: Rows) -> SearchWindow {
+        SearchWindow::at_least(rows, GAP_LIMIT)
+    }
+
+    /// The window of every sync, widened to `gap` where it is narrower.
+    pub fn at_least(rows: Rows, gap: u32) -> SearchWindow {
+        SearchWindow { rows, gaps: Both { receive: gap.max(RESTORE_GAP), change: gap.max(GAP_LIMIT) } }
+    }
+
+    /// A window with exactly this gap in both keychains.
+    pub fn with_gap(rows: Rows, gap: u32) -> SearchWindow {
+        SearchWindow { rows, gaps: Both { receive: gap, change: gap } }
+    }
+
+    /// The first index that the search does not cover.
+    pub fn horizon(&self, keychain: Keychain) -> u32 {
+        self.rows[keychain].next_new().saturating_add(self.gaps[keychain])
     }
 }
 

@@ -29,7 +29,7 @@ use tally_wallet_core::keys::KeysError;
 
 use crate::events::{Disagreement, EventSink, SourceEvent};
 
-pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, scan_far};
+pub use scan::{MAX_ADDRESSES, Scope, coins_at, read_coins, read_history, scan_chain, stop_watching_far};
 pub use tally_local::testnet::LocalTestnet;
 pub use tally_wallet_core::plan::Parents;
 pub use testnet_search::{find_node_with, search_testnet};

@@ -21,7 +21,7 @@ use tally_primitives::address::Address;
 use tally_primitives::units::Height;
 use tally_rpc::address::{AddressTransaction, AddressUtxo, AddressUtxos};
 use tally_wallet_core::keys::{Addresses, KeyPath, Keychain};
-use tally_wallet_core::ledger::{ChangeSet, Covered, KnownBlock, Ledger, Rows, Snapshot};
+use tally_wallet_core::ledger::{ChangeSet, Covered, KnownBlock, Ledger, SearchWindow, Snapshot};
 
 use self::index::{AddressIndex, turn_page};
 use self::round::{Break, Round};
@@ -49,54 +49,30 @@ pub enum Scope {
 pub fn scan_chain(
     addresses: &mut Addresses,
     ledger: &mut Ledger,
-    rows: Rows,
+    window: SearchWindow,
     scope: Scope,
     nodes: &mut Nodes,
     wallet: Option<&Path>,
 ) -> Result<Snapshot, NodesError> {
     match nodes {
         Nodes::Light(client) => {
-            let (update, changes) = client.sync(addresses, rows, wallet)?;
+            let (update, changes) = client.sync(addresses, window, wallet)?;
             Ok(Snapshot { changes, ..ledger.apply(update).ok_or(NodesError::Overflow)? })
         }
         Nodes::Rpc(nodes) => {
             let events = nodes.events.clone();
-            nodes.with_one(|node| scan(addresses, ledger, rows, scope, node, &events))
+            nodes.with_one(|node| scan(addresses, ledger, window, scope, node, &events))
         }
     }
 }
 
-/// The first scan for keys whose used addresses are unknown. It looks beyond `gap` unused addresses, and again beyond
-/// each payment that it finds.
-pub fn scan_far(
-    addresses: &mut Addresses,
-    ledger: &mut Ledger,
-    mut rows: Rows,
-    gap: u32,
-    nodes: &mut Nodes,
-    wallet: Option<&Path>,
-) -> Result<Snapshot, NodesError> {
-    loop {
-        let known = rows;
-        let mut far = rows;
-        far.look_beyond(gap);
-
-        let snapshot = scan_chain(addresses, ledger, far, Scope::Coins, nodes, wallet)?;
-        rows.raise(&snapshot.changes.rows);
-        if rows == known {
-            stop_watching_far(ledger, &rows, nodes)?;
-            return Ok(snapshot);
-        }
-    }
-}
-
-/// Otherwise every later scan would ask about all the unused addresses again.
-fn stop_watching_far(ledger: &mut Ledger, rows: &Rows, nodes: &mut Nodes) -> Result<(), NodesError> {
+/// Call this after a scan with a wider window. Otherwise every later scan would ask about all its unused addresses again.
+pub fn stop_watching_far(ledger: &mut Ledger, window: &SearchWindow, nodes: &mut Nodes) -> Result<(), NodesError> {
     for keychain in Keychain::ALL {
-        ledger.covered[keychain] = ledger.covered[keychain].min(rows[keychain].horizon());
+        ledger.covered[keychain] = ledger.covered[keychain].min(window.horizon(keychain));
     }
     if let Some(client) = nodes.light_client() {
-        client.stop_watching_far(rows)?;
+        client.stop_watching_far(window)?;
     }
     Ok(())
 }
@@ -104,7 +80,7 @@ fn stop_watching_far(ledger: &mut Ledger, rows: &Rows, nodes: &mut Nodes) -> Res
 fn scan(
     addresses: &mut Addresses,
     ledger: &mut Ledger,
-    rows: Rows,
+    window: SearchWindow,
     scope: Scope,
     node: &mut dyn AddressIndex,
     events: &EventSink,
@@ -118,7 +94,7 @@ fn scan(
         addresses,
         ledger,
         node,
-        rows,
+        window,
         gap_until,
         finished_rounds: 0,
         has_missed_transfer: false,
@@ -134,14 +110,14 @@ fn scan(
     if gap_until.is_some() || !scan.unverified.addresses.is_empty() || !scan.incomplete.is_empty() {
         scan.ledger.covered = Covered::default();
     }
-    Ok(Snapshot { changes: ChangeSet::used_rows(&scan.rows), gap_until, ..found? })
+    Ok(Snapshot { changes: ChangeSet::used_rows(&scan.window.rows), gap_until, ..found? })
 }
 
 struct Scan<'a> {
     addresses: &'a mut Addresses,
     ledger: &'a mut Ledger,
     node: &'a mut dyn AddressIndex,
-    rows: Rows,
+    window: SearchWindow,
     gap_until: Option<Height>,
     finished_rounds: u32,
     /// Whether the node has lacked a transaction that it had just named.

@@ -11,7 +11,7 @@ use tally_primitives::spending::SpendingPolicy;
 use tally_primitives::transaction::OutPoint;
 use tally_primitives::units::Amount;
 use tally_wallet_core::keys::{Account, Addresses, KeysError};
-use tally_wallet_core::ledger::{CoinStatus, Ledger, OwnedCoin, Rows, Snapshot, sum};
+use tally_wallet_core::ledger::{CoinStatus, Ledger, OwnedCoin, Rows, SearchWindow, Snapshot, sum};
 use tally_wallet_core::plan::{FeeLimit, OtherKeys, Request, Signer, key_input, most_inputs};
 use tally_wallet_core::policies::{Condition, PolicyUseError, ways};
 
@@ -23,7 +23,7 @@ use crate::payments::{
     LockedState, OnlineWallet, OwnKey, POLICY_GAP, Result, SyncOptions, SyncedState, Wallet, WalletError,
     WithheldCoins, change_policy,
 };
-use crate::sources::{Nodes, NodesError, scan_far};
+use crate::sources::{Nodes, NodesError, Scope, scan_chain};
 
 /// The coins of other keys.
 #[derive(Default)]
@@ -83,7 +83,9 @@ impl SweepSource {
     /// The search ends after `gap` unused addresses in a row. It also tries at least `policy_keys` keys of channels.
     pub fn of_account(account: Account, gap: u32, policy_keys: u32, online: &mut OnlineWallet) -> Result<SweepSource> {
         let mut addresses = Addresses::new(&account, online.wallet.params.address_prefix.clone());
-        let snapshot = scan_far(&mut addresses, &mut Ledger::default(), Rows::default(), gap, &mut online.nodes, None)?;
+        let window = SearchWindow::with_gap(Rows::default(), gap);
+        let snapshot =
+            scan_chain(&mut addresses, &mut Ledger::default(), window, Scope::Coins, &mut online.nodes, None)?;
 
         let mut source = SweepSource::default();
         source.add_channel_change(&account, policy_keys.max(POLICY_GAP), online)?;

@@ -4,7 +4,9 @@ use tally_primitives::params::Params;
 use tally_primitives::transaction::{OutPoint, Transaction};
 use tally_primitives::units::Height;
 
-use super::{ChangeSet, GAP_LIMIT, KnownPolicy, NotedPayment, Row, Rows, State, export_labels, import_labels};
+use super::{
+    ChangeSet, GAP_LIMIT, KnownPolicy, NotedPayment, Row, Rows, SearchWindow, State, export_labels, import_labels,
+};
 use crate::keys::Keychain;
 use crate::label::{Label, LabelError};
 use crate::policies::UnixTime;
@@ -134,6 +136,16 @@ fn next_and_new_addresses_differ() {
     // After a restore, a paid address can be far ahead of the addresses that were shown.
     let row = Row { used: 9, revealed: 2 };
     assert_eq!((row.next_unused(), row.next_new()), (9, 9));
+}
+
+#[test]
+fn a_sync_looks_further_for_receiving_addresses() {
+    let rows = Rows { receive: Row { used: 3, revealed: 7 }, change: Row { used: 2, revealed: 0 } };
+    let horizons = |window: SearchWindow| Keychain::ALL.map(|keychain| window.horizon(keychain));
+
+    assert_eq!(horizons(SearchWindow::usual(rows)), [1007, 22]);
+    assert_eq!(horizons(SearchWindow::at_least(rows, 50)), [1007, 52]);
+    assert_eq!(horizons(SearchWindow::at_least(rows, 2000)), [2007, 2002]);
 }
 
 #[test]

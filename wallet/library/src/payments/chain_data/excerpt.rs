@@ -1,6 +1,7 @@
 //! A look at the chain for a single payment from a very large wallet, such as that of a testnet's miners. It fetches
 //! only enough coins for the payment, and only the transactions that the wallet file refers to. So its cost does not
-//! depend on the size of the wallet, and it neither reads nor writes the cache.
+//! depend on the size of the wallet, and it neither reads nor writes the cache. Deriving addresses without the
+//! cache is slow, so both keychains have the short gap of change addresses.
 //!
 //! It covers the plain case only. If a stored transaction is missing from the node, the orders need all coins and the
 //! whole history, and the wallet scans as usual.

@@ -10,7 +10,7 @@ use tally_primitives::hash::BlockHash;
 use tally_primitives::params::{ChainId, Params};
 use tally_primitives::units::Amount;
 use tally_wallet_core::keys::{Account, Addresses, KeyPath};
-use tally_wallet_core::ledger::{Ledger, Rows, Snapshot};
+use tally_wallet_core::ledger::{Ledger, Rows, SearchWindow, Snapshot};
 use tally_wallet_core::orders::Book;
 
 use self::tip_tracker::TipTracker;
@@ -18,7 +18,7 @@ use super::Result;
 use crate::events::EventSink;
 use crate::files::cache::Cache;
 use crate::files::wallet_file::{FileError, WalletFile};
-use crate::sources::{Nodes, Scope, scan_chain, scan_far};
+use crate::sources::{Nodes, Scope, scan_chain, stop_watching_far};
 
 pub(super) use excerpt::ExcerptQuery;
 
@@ -92,14 +92,15 @@ impl ChainData {
         self.tips.remember_ledger(&self.ledger);
 
         let ChainData { addresses, ledger, .. } = self;
-        let snapshot = match file.state().first_gap {
-            None => scan_chain(addresses, ledger, keychains, Scope::Coins, nodes, Some(&file.path))?,
-            Some(gap) => {
-                let mut snapshot = scan_far(addresses, ledger, keychains, gap, nodes, Some(&file.path))?;
-                snapshot.changes.first_gap = Some(None);
-                snapshot
-            }
-        };
+        let first_gap = file.state().first_gap;
+        let window = SearchWindow::at_least(keychains, first_gap.unwrap_or_default());
+        let mut snapshot = scan_chain(addresses, ledger, window, Scope::Coins, nodes, Some(&file.path))?;
+        if first_gap.is_some() {
+            let mut found = keychains;
+            found.raise(&snapshot.changes.rows);
+            stop_watching_far(ledger, &SearchWindow::usual(found), nodes)?;
+            snapshot.changes.first_gap = Some(None);
+        }
 
         self.tips.compare(nodes, &snapshot, Some(&self.ledger))?;
         let is_behind = self.tips.is_hidden_by_gap(&snapshot, last_seen, book) || self.tips.is_node_behind();

@@ -1,9 +1,9 @@
 //! Which addresses are the wallet's, and which one comes next.
 //!
-//! Another copy of the wallet, such as a watch-only one, stops looking after [`GAP_LIMIT`] unused addresses in a row. So
-//! the wallet stays within that gap, unless its owner asks for a new address. A wallet that is restored from the recovery
-//! phrase looks further once: [`RESTORE_GAP`]. Both gaps count from the last *confirmed* payment, because payments that
-//! were replaced or forgotten leave no trace.
+//! Another copy of the wallet, such as a watch-only one, stops looking after [`RESTORE_GAP`] unused receiving addresses
+//! in a row, and after [`GAP_LIMIT`] for change. So the wallet stays within these gaps, unless its owner asks for a new
+//! address. Both gaps count from the last *confirmed* payment, because payments that were replaced or forgotten leave no
+//! trace.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +53,8 @@ impl Wallet {
         locks.iter().map(|lock| self.address_to(*lock)).collect()
     }
 
-    /// Derives all addresses up to the gap, so that the wallet recognises them, and at least this many of each keychain.
+    /// Derives the known addresses and the next [`GAP_LIMIT`], so that the wallet recognises them without a sync, and at
+    /// least this many of each keychain.
     pub(super) fn derive_to(&mut self, least: u32) -> Result<(), KeysError> {
         for keychain in Keychain::ALL {
             let index = self.file.state().rows[keychain].horizon().max(least).saturating_sub(1);
@@ -108,12 +109,19 @@ impl Wallet {
         };
 
         let shown = self.file.current_address().unwrap_or(inherited.index);
-        let free = [shown]
-            .into_iter()
-            .chain(keychain.next_new()..reach)
-            .filter(|index| *index < reach && !may_be_paid(*index))
-            .map(|index| KeyPath { keychain: Keychain::Receive, index })
-            .find(|path| !paid.contains(path) && !self.has_label(*path));
+        let mut candidates = vec![shown];
+        candidates.extend(keychain.next_new()..reach);
+        candidates.retain(|index| *index < reach && !may_be_paid(*index));
+
+        let mut free = None;
+        for index in candidates {
+            let path = KeyPath { keychain: Keychain::Receive, index };
+            let lock = self.chain.addresses.lock(path)?;
+            if !paid.contains(&path) && !self.file.state().address_labels.contains_key(&lock) {
+                free = Some(path);
+                break;
+            }
+        }
 
         let Some(path) = free else {
             self.events.emit(WalletEvent::AddressReused);
@@ -207,7 +215,10 @@ impl Wallet {
 
     /// The first index that the later syncs of such a wallet would not look at.
     fn reach(&self, keychain: Keychain) -> u32 {
-        self.reach_of_restore(keychain) - (RESTORE_GAP - GAP_LIMIT)
+        match keychain {
+            Keychain::Receive => self.reach_of_restore(keychain),
+            Keychain::Change => self.reach_of_restore(keychain) - (RESTORE_GAP - GAP_LIMIT),
+        }
     }
 
     /// The next address for payments to itself. It is always within reach of a restored wallet, even if an unconfirmed payment uses the same address.

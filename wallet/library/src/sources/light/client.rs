@@ -20,7 +20,7 @@ use tally_process::proxy::{PATIENCE, ProxyAddress};
 use tally_process::threads;
 use tally_rpc::transaction::TransactionInfo;
 use tally_wallet_core::keys::{Addresses, KeyPath, Keychain, hide_in_debug};
-use tally_wallet_core::ledger::{ChangeSet, Rows, Update};
+use tally_wallet_core::ledger::{ChangeSet, SearchWindow, Update};
 use tally_wire::connection::{ConnectionError, Encoder, Event, PeerConnection};
 use tally_wire::noise::{NodeKey, NoiseError};
 use tally_wire::peer_address::{PeerAddress, with_default_port};
@@ -470,7 +470,7 @@ impl LightClient {
     pub fn sync(
         &mut self,
         addresses: &mut Addresses,
-        rows: Rows,
+        window: SearchWindow,
         wallet: Option<&Path>,
     ) -> Result<(Update, ChangeSet), LightError> {
         let owner = addresses.lock(KeyPath { keychain: Keychain::Receive, index: 0 })?;
@@ -485,7 +485,7 @@ impl LightClient {
             None => self.remember(owner, wallet.is_some_and(|wallet| is_same_file(wallet, &self.wallet)))?,
         };
         let state = (&mut known.chain, &mut known.findings);
-        let found = synchronise(addresses, rows, state, &mut self.peers, &mut self.calls, now())?;
+        let found = synchronise(addresses, window, state, &mut self.peers, &mut self.calls, now())?;
         self.calls.events.emit(ProgressEvent::LightStepEnded);
         self.calls.save(&known.chain, &known.findings)?;
         self.known = Some(known);
@@ -500,11 +500,11 @@ impl LightClient {
         self.peers.clear();
     }
 
-    /// From now on, searches filters only for the addresses that a usual sync with these rows watches.
-    pub fn stop_watching_far(&mut self, rows: &Rows) -> Result<(), LightError> {
+    /// From now on, searches filters only for the addresses that a sync with this window watches.
+    pub fn stop_watching_far(&mut self, window: &SearchWindow) -> Result<(), LightError> {
         let Some(AccountFindings { chain, findings, .. }) = &mut self.known else { return Ok(()) };
         for keychain in Keychain::ALL {
-            findings.covered[keychain] = findings.covered[keychain].min(watched_count(rows[keychain]));
+            findings.covered[keychain] = findings.covered[keychain].min(watched_count(window, keychain));
         }
         self.calls.save(chain, findings)
     }

@@ -12,7 +12,7 @@ use tally_primitives::transaction::{Coin, Input, OutPoint, Output, Transaction};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::transaction::{TransactionInfo, TransactionPlace};
 use tally_wallet_core::keys::{Addresses, KeyPath};
-use tally_wallet_core::ledger::{OwnedCoin, Record, Rows, confirmations, spends_any};
+use tally_wallet_core::ledger::{OwnedCoin, Record, SearchWindow, confirmations, spends_any};
 use tally_wallet_core::policies::UnixTime;
 
 use super::LightError;
@@ -46,13 +46,13 @@ pub struct Transactions {
 /// The addresses that count as the wallet's: those up to the gap. More may have been derived.
 #[derive(Clone, Copy, Debug)]
 pub struct Own<'a> {
-    pub rows: &'a Rows,
+    pub window: &'a SearchWindow,
     pub addresses: &'a Addresses,
 }
 
 impl Own<'_> {
     fn path_of(&self, lock: &LockHash) -> Option<KeyPath> {
-        self.addresses.path_of(lock).filter(|path| path.index < self.rows[path.keychain].horizon())
+        self.addresses.path_of(lock).filter(|path| path.index < self.window.horizon(path.keychain))
     }
 }
 
@@ -191,13 +191,13 @@ impl Transactions {
     }
 
     /// Raises the rows to the used addresses, as far as each is within the gap of the one before.
-    pub fn raise(&self, rows: &mut Rows, addresses: &Addresses) {
+    pub fn raise(&self, window: &mut SearchWindow, addresses: &Addresses) {
         let used: BTreeSet<KeyPath> =
             self.known.values().flat_map(|known| paths_in(&known.transaction, addresses)).collect();
         // Sorted by row, then by number.
         for KeyPath { keychain, index } in used {
-            let row = &mut rows[keychain];
-            if index < row.horizon() {
+            if index < window.horizon(keychain) {
+                let row = &mut window.rows[keychain];
                 row.used = row.used.max(index.saturating_add(1));
             }
         }

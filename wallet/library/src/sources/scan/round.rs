@@ -80,8 +80,9 @@ impl<'a, 'b> Round<'a, 'b> {
         }
 
         loop {
-            let rows = self.scan.rows;
-            let horizons = Both { receive: rows.receive.horizon(), change: rows.change.horizon() };
+            let window = self.scan.window;
+            let horizons =
+                Both { receive: window.horizon(Keychain::Receive), change: window.horizon(Keychain::Change) };
             let mut paths = all_paths(self.update.covered, horizons);
             paths.truncate(MAX_ADDRESSES);
             if paths.is_empty() {
@@ -291,7 +292,7 @@ impl<'a, 'b> Round<'a, 'b> {
     }
 
     fn note_used(&mut self, path: KeyPath) {
-        let used = &mut self.scan.rows[path.keychain].used;
+        let used = &mut self.scan.window.rows[path.keychain].used;
         *used = path.index.saturating_add(1).max(*used);
     }
 

@@ -9,7 +9,7 @@ use tally_primitives::transaction::{OutPoint, Output};
 use tally_primitives::units::{Amount, Height};
 use tally_rpc::address::{AddressHistory, AddressTransaction, AddressUtxo, AddressUtxos};
 use tally_wallet_core::keys::{Account, Addresses, CoinType, KeyPath, Keychain, Words};
-use tally_wallet_core::ledger::{GAP_LIMIT, Ledger, Row, Rows, Snapshot, Transfer};
+use tally_wallet_core::ledger::{GAP_LIMIT, Ledger, Row, Rows, SearchWindow, Snapshot, Transfer};
 
 use super::{AddressIndex, MAX_ADDRESSES, Scope, scan};
 use crate::events::EventSink;
@@ -263,13 +263,14 @@ struct TestWallet {
     addresses: Addresses,
     ledger: Ledger,
     rows: Rows,
+    gap: u32,
 }
 
 impl TestWallet {
     fn new() -> TestWallet {
         let account = account();
         let addresses = Addresses::new(&account, Params::devnet().address_prefix);
-        TestWallet { account, addresses, ledger: Ledger::default(), rows: Rows::default() }
+        TestWallet { account, addresses, ledger: Ledger::default(), rows: Rows::default(), gap: GAP_LIMIT }
     }
 
     fn address(&self, keychain: Keychain, index: u32) -> Address {
@@ -280,7 +281,8 @@ impl TestWallet {
     fn run(&mut self, node: &mut FakeNode, scope: Scope) -> Result<Snapshot, NodesError> {
         node.requests.clear();
         node.sent = 0;
-        let mut snapshot = scan(&mut self.addresses, &mut self.ledger, self.rows, scope, node, &EventSink::new(drop))?;
+        let window = SearchWindow::with_gap(self.rows, self.gap);
+        let mut snapshot = scan(&mut self.addresses, &mut self.ledger, window, scope, node, &EventSink::new(drop))?;
         snapshot.history = self.ledger.history(&snapshot.waiting);
         let mut state = tally_wallet_core::ledger::State { rows: self.rows, ..Default::default() };
         state.apply(&snapshot.changes);
@@ -329,6 +331,18 @@ fn finds_coins_in_both_rows_across_gaps() {
     assert_eq!(found, BTreeSet::from(used));
     assert_eq!((wallet.rows.receive.used, wallet.rows.change.used), (2 * last + 1, 4));
     assert_eq!((snapshot.height, snapshot.history.len(), net(&snapshot)), (Height::new(100), 1, 400));
+}
+
+#[test]
+fn a_wider_gap_finds_payments_in_known_blocks() {
+    let mut wallet = TestWallet::new();
+    let addresses = [0, 45, 90].map(|index| wallet.address(Keychain::Receive, index));
+    let mut node = FakeNode { height: 100, ..FakeNode::default() };
+    node.pay(1, Some(5), &addresses.iter().collect::<Vec<_>>());
+    assert_eq!(net(&wallet.run(&mut node, Scope::History).unwrap()), 100);
+
+    wallet.gap = 50;
+    assert_eq!(net(&wallet.run(&mut node, Scope::History).unwrap()), 300);
 }
 
 #[test]
@@ -632,9 +646,9 @@ fn nonsense_is_refused() {
     node.pay(1, Some(5), &[&stranger, &wallet.address(Keychain::Receive, 0)]);
     wallet.run(&mut node, Scope::Coins).unwrap();
     node.ignores_since = true;
+    let window = SearchWindow::with_gap(wallet.rows, wallet.gap);
     let mut ask = |node: &mut FakeNode| {
-        scan(&mut wallet.addresses, &mut wallet.ledger, wallet.rows, Scope::Coins, node, &EventSink::new(drop))
-            .unwrap_err()
+        scan(&mut wallet.addresses, &mut wallet.ledger, window, Scope::Coins, node, &EventSink::new(drop)).unwrap_err()
     };
     assert!(matches!(ask(&mut node), NodesError::UnexpectedAnswer));
     node.answers_about = Some(stranger.clone());

@@ -7,7 +7,7 @@ use tally_primitives::filter::{BlockFilter, FilterItems, FilterKey};
 use tally_primitives::hash::{BlockHash, FilterHash, FilterHeader, LockHash};
 use tally_primitives::units::Height;
 use tally_wallet_core::keys::{Addresses, Both, KeyPath, Keychain, KeysError};
-use tally_wallet_core::ledger::{Covered, Row, Rows};
+use tally_wallet_core::ledger::{Covered, SearchWindow};
 use tally_wire::limits::{MAX_FILTER_HASHES, MAX_FILTERS};
 use tally_wire::{InventoryItem, Message};
 
@@ -41,7 +41,7 @@ impl LightSync<'_> {
             Some(scanned) => (scanned.height.next(), scanned.filter_header),
             None => (Height::GENESIS, Some(FilterHeader::ZERO)),
         };
-        self.watch.reach(self.addresses, &self.rows, next)?;
+        self.watch.reach(self.addresses, &self.window, next)?;
         self.vouched = self.find_commitments(peer, next, previous)?;
         self.pass(peer, next, previous, None)?;
         if self.vouched.take().is_some_and(|vouched| vouched.covers(self.chain.height())) && next > Height::GENESIS {
@@ -173,9 +173,9 @@ impl LightSync<'_> {
                 self.take_blocks(peer, start, hashes, std::mem::replace(&mut wanted, rest))?;
             }
             // The blocks may show that more addresses are in use. During a repair they wait for the next one.
-            self.findings.transactions.raise(&mut self.rows, self.addresses);
+            self.findings.transactions.raise(&mut self.window, self.addresses);
             let since = if repair.is_some() { self.chain.height().next() } else { start };
-            self.watch.reach(self.addresses, &self.rows, since)?;
+            self.watch.reach(self.addresses, &self.window, since)?;
         }
     }
 
@@ -225,8 +225,8 @@ impl LightSync<'_> {
 const LOOKAHEAD: u32 = 100;
 
 /// How many addresses of a keychain to search for.
-pub fn watched_count(row: Row) -> u32 {
-    row.horizon().saturating_add(LOOKAHEAD)
+pub fn watched_count(window: &SearchWindow, keychain: Keychain) -> u32 {
+    window.horizon(keychain).saturating_add(LOOKAHEAD)
 }
 
 /// A lock, and the height from which it was searched.
@@ -259,10 +259,10 @@ impl Watch {
     }
 
     /// Watches all addresses up to the gap; new ones from the height `since`.
-    fn reach(&mut self, addresses: &mut Addresses, rows: &Rows, since: Height) -> Result<(), KeysError> {
+    fn reach(&mut self, addresses: &mut Addresses, window: &SearchWindow, since: Height) -> Result<(), KeysError> {
         for keychain in Keychain::ALL {
-            if rows[keychain].horizon() > self.counts[keychain] {
-                self.add(addresses, keychain, watched_count(rows[keychain]), since)?;
+            if window.horizon(keychain) > self.counts[keychain] {
+                self.add(addresses, keychain, watched_count(window, keychain), since)?;
             }
         }
         Ok(())

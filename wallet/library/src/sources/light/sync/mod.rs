@@ -23,7 +23,7 @@ use tally_primitives::merkle;
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::{Height, Timestamp};
 use tally_wallet_core::keys::Addresses;
-use tally_wallet_core::ledger::{ChangeSet, KnownBlock, Rows, Update};
+use tally_wallet_core::ledger::{ChangeSet, KnownBlock, SearchWindow, Update};
 use tally_wire::limits::{MAX_GET_DATA_ITEMS, MAX_HEADERS};
 use tally_wire::{InventoryItem, Message};
 
@@ -114,7 +114,7 @@ pub struct Found {
 
 struct LightSync<'a> {
     addresses: &'a mut Addresses,
-    rows: Rows,
+    window: SearchWindow,
     chain: &'a mut HeaderChain,
     findings: &'a mut Findings,
     watch: Watch,
@@ -135,7 +135,7 @@ struct LightSync<'a> {
 /// Follows the chain to its tip. `None` if no peer can be used.
 pub fn synchronise(
     addresses: &mut Addresses,
-    rows: Rows,
+    window: SearchWindow,
     (chain, findings): (&mut HeaderChain, &mut Findings),
     peers: &mut [Peer],
     outside: &mut dyn Outside,
@@ -145,7 +145,7 @@ pub fn synchronise(
     let position = findings.scanned.as_ref().map_or(Height::GENESIS, |scanned| scanned.height);
     let mut sync = LightSync {
         addresses,
-        rows,
+        window,
         chain,
         findings,
         watch,
@@ -159,7 +159,7 @@ pub fn synchronise(
         has_asked_again: false,
         vouched: None,
     };
-    sync.findings.transactions.raise(&mut sync.rows, sync.addresses);
+    sync.findings.transactions.raise(&mut sync.window, sync.addresses);
     sync.learn_chains();
     loop {
         match sync.follow() {
@@ -192,11 +192,11 @@ impl LightSync<'_> {
     }
 
     fn found(&self) -> Result<Found, LightError> {
-        let own = Own { rows: &self.rows, addresses: self.addresses };
+        let own = Own { window: &self.window, addresses: self.addresses };
         let (tip, found) =
             (KnownBlock { height: self.chain.height(), hash: self.chain.tip() }, &self.findings.transactions);
         let update = Update::whole(tip, found.records(own)?, found.coins(own));
-        Ok(Found { update, changes: ChangeSet::used_rows(&self.rows), witnessed: self.witnessed })
+        Ok(Found { update, changes: ChangeSet::used_rows(&self.window.rows), witnessed: self.witnessed })
     }
 
     fn ask(&mut self, peer: usize, question: Vec<Message>) -> Outcome<()> {
