@@ -41,7 +41,11 @@ const SWEEP: Group = &[
     ),
 ];
 
-const SIGN: Group = &[("--yes --output", Typed), ("--secret-file", Excused("a witness changes no input or output"))];
+const SIGN: Group = &[
+    ("--yes --output", Typed),
+    ("--secret-file", Excused("a witness changes no input or output")),
+    ("--max-fee", Excused("it only refuses a fee, and changes no input or output")),
+];
 
 const CONTRACT: Use =
     Excused("no `retry` signs for a contract; `deal` and `wallet/cli/tests/contracts` judge its amounts");

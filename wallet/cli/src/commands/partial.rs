@@ -15,7 +15,7 @@ use tally_primitives::units::{Amount, FeeRate, Height};
 use tally_process::tally::typed;
 use tally_wallet_core::keys::words::without_margins;
 use tally_wallet_core::orders::OrderError;
-use tally_wallet_core::plan::SendAmount;
+use tally_wallet_core::plan::{DEFAULT_MAX_FEE, PaymentError, SendAmount};
 use tally_wallet_core::policies::{Condition, KeyNames};
 use tally_wallet_library::files::replace::{check_place, read_secret, write_atomically};
 use tally_wallet_library::files::wallet_file::{Closed, FileError};
@@ -101,6 +101,9 @@ pub struct SignPartial {
     /// Add the secret (preimage) in this file, for a hash(…) condition
     #[arg(long, value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
+    /// Maximum fee [default: 0.1]
+    #[arg(long, value_name = "AMOUNT")]
+    pub max_fee: Option<Amount>,
     /// Do not ask before signing
     #[arg(long, short)]
     pub yes: bool,
@@ -335,6 +338,13 @@ fn sign(context: &Context, options: &SignPartial) -> Result<Written> {
     }
     // Also with --yes: whatever is signed was on the screen, or is in the log of the script.
     context.notices.show(format_args!("{}\n", seen.text()));
+
+    // Somebody else may have chosen the fee, and may mine the transaction.
+    let limit = options.max_fee.unwrap_or(DEFAULT_MAX_FEE);
+    if seen.view.fee > limit {
+        return Err(PaymentError::FeeAboveLimit { fee: seen.view.fee, limit }.into());
+    }
+
     prompt::agree("Sign it?", options.yes, "nothing was signed")?;
     if let Some(path) = &options.secret_file {
         let secret = first_line(path, &context.notices)?;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tally_testing::port::ClosedPort;
 
-use super::support::{Network, Person, TALLY};
+use super::support::{Network, Person, TALLY, alice_and_bob};
 
 /// Three people add the same policy. Returns its address.
 pub fn family(people: [&Person; 3], text: &str) -> String {
@@ -97,6 +97,30 @@ fn a_signer_is_not_deceived_about_the_fee() {
     assert!(asked.contains("5.00000000 TALLY") && asked.contains("fee") && asked.contains("no terminal"), "{asked}");
     let stranger = network.wallet("stranger");
     assert!(stranger.error(1, &["partial", "sign", &mail, "--yes"]).contains("no key of this wallet"));
+}
+
+#[test]
+fn a_signer_must_allow_a_high_fee() {
+    let (_network, alice, bob) = alice_and_bob(1);
+    let made = alice.path("made");
+    alice.json(&[
+        "partial",
+        "create",
+        &bob.address(),
+        "1",
+        "--fee-rate",
+        "100000",
+        "--max-fee",
+        "1",
+        "--output",
+        &made,
+    ]);
+
+    let sign = ["partial", "sign", &made, "--yes"];
+    let refused = alice.error(1, &sign);
+    assert!(refused.contains("above the limit of 0.10000000 TALLY") && refused.contains("--max-fee"), "{refused}");
+    alice.error(1, &[&sign[..], &["--max-fee", "0.2"]].concat());
+    assert_eq!(alice.json(&[&sign[..], &["--max-fee", "0.26"]].concat())["complete"], true);
 }
 
 #[test]

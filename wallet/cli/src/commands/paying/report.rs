@@ -7,6 +7,7 @@ use tally_primitives::units::Amount;
 use tally_process::tally::typed;
 use tally_wallet_core::ledger::saturating_sum;
 use tally_wallet_core::orders::{Order, OrderId, Receipt, Status};
+use tally_wallet_core::plan::DEFAULT_MAX_FEE;
 use tally_wallet_core::policies::Condition;
 use tally_wallet_library::payments::{SyncedState, WalletError};
 use tally_wallet_library::sources::NodesError;
@@ -226,6 +227,7 @@ impl Report {
             let wallet = typed("wallet");
             let own = context.command().replacen("wallet", &wallet, 1);
             let replace = if self.replaces.is_some() { " --replace" } else { "" };
+            let limit = if self.fee > DEFAULT_MAX_FEE { format!(" --max-fee {}", self.fee) } else { String::new() };
             let (why, who) = match &self.missing {
                 Some(missing) => (format!("others must sign too ({missing})"), "They sign"),
                 None => {
@@ -233,7 +235,7 @@ impl Report {
                 }
             };
             return format!(
-                "{}\nNothing was sent: {why}. Put these lines into a file. {who} it with `{wallet} sign FILE --output SIGNED`, and \
+                "{}\nNothing was sent: {why}. Put these lines into a file. {who} it with `{wallet} sign FILE --output SIGNED{limit}`, and \
                  `{own} broadcast SIGNED{replace}` sends it.\n\n{}",
                 self.summary,
                 partial.trim_end()
