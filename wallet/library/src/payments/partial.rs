@@ -423,7 +423,11 @@ pub struct View {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub memo: String,
     pub signed: Vec<SignedBy>,
+    /// Whether the transaction can be finalised.
     pub complete: bool,
+    /// False if some input has no way of spending, because its policy hides them all.
+    #[serde(skip)]
+    is_spendable: bool,
     #[serde(skip)]
     names: KeyNames,
 }
@@ -434,7 +438,7 @@ pub struct ViewedInput {
     #[serde(flatten)]
     pub spent: ViewedOutput,
     pub policy: String,
-    /// What each way of spending lacks; empty if one lacks nothing.
+    /// What each way of spending lacks; empty if one lacks nothing, or if there is no way.
     pub missing: Vec<Vec<Condition>>,
 }
 
@@ -477,7 +481,8 @@ impl PartialTransaction {
         let signer = |key: &PublicKey| SignedBy { key: *key, name: viewer.names.name(key).map(str::to_owned) };
         View {
             txid: self.unsigned().txid(),
-            complete: inputs.iter().all(|input| input.missing.is_empty()),
+            complete: self.finalise(viewer.height, None).is_ok(),
+            is_spendable: self.inputs.iter().all(|input| !ways(&input.policy).is_empty()),
             inputs,
             outputs: self.outputs.iter().map(output).collect(),
             fee: self.fee().unwrap_or_default(),
@@ -527,10 +532,10 @@ impl View {
                 needs.push(need);
             }
         }
-        match (self.complete, needs.is_empty()) {
+        match (self.complete, self.is_spendable) {
             (true, _) => "Complete".to_owned(),
-            (false, true) => "It can never be spent".to_owned(),
-            (false, false) => needs.join("\n"),
+            (false, false) => "It can never be spent".to_owned(),
+            (false, true) => needs.join("\n"),
         }
     }
 }

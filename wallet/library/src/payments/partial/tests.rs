@@ -149,6 +149,17 @@ fn what_no_wallet_makes_is_refused() {
     assert_eq!(stranger.combine(&partial), Err(different));
 }
 
+#[test]
+fn a_hidden_policy_is_never_complete() {
+    let mut partial = create(&policy("alice"), 15_000, 2);
+    let hidden = &mut partial.inputs[0];
+    hidden.policy = SpendingPolicy::Opaque(hidden.spent.lock);
+    assert_eq!(seen(&partial, None).progress(), "Signed by nobody yet\nIt can never be spent");
+
+    partial.sign(&secret(1)).unwrap();
+    assert!(!seen(&partial, None).complete);
+}
+
 fn seen(partial: &PartialTransaction, height: Option<Height>) -> View {
     partial.view(&Viewer {
         prefix: "dtally".parse().unwrap(),
