@@ -8,7 +8,7 @@ use tally_primitives::hash::Txid;
 use tally_wallet_core::orders::OrderRef;
 use tally_wallet_library::events::Advice;
 use tally_wallet_library::payments::ContractCommands;
-use tally_wallet_library::spending::Remedy;
+use tally_wallet_library::spending::{FeeRequest, Remedy};
 
 /// Wallet files store these texts.
 pub(super) const CONTRACT_COMMANDS: ContractCommands =
@@ -26,8 +26,11 @@ pub(super) enum AdvisedCommand {
         txid: ShownTxid,
         needs_rate: bool,
         from_payment: bool,
+        fee: FeeRequest,
     },
     SpeedUp(ShownTxid),
+    /// With the fee options that the owner has typed.
+    SpeedUpWith(ShownTxid, FeeRequest),
     Cancel(ShownTxid),
     Transaction(ShownTxid),
 }
@@ -42,8 +45,11 @@ pub(super) enum ShownTxid {
 impl AdvisedCommand {
     pub fn of_remedy(remedy: Remedy, shown: fn(Txid) -> ShownTxid, needs_rate: bool) -> AdvisedCommand {
         match remedy {
-            Remedy::Bump { txid, from_payment } => AdvisedCommand::Bump { txid: shown(txid), needs_rate, from_payment },
-            Remedy::SpeedUp(txid) => AdvisedCommand::SpeedUp(shown(txid)),
+            Remedy::Bump { txid, from_payment, fee } => {
+                AdvisedCommand::Bump { txid: shown(txid), needs_rate, from_payment, fee }
+            }
+            Remedy::SpeedUp { txid, fee } if fee == FeeRequest::default() => AdvisedCommand::SpeedUp(shown(txid)),
+            Remedy::SpeedUp { txid, fee } => AdvisedCommand::SpeedUpWith(shown(txid), fee),
         }
     }
 
@@ -54,12 +60,13 @@ impl AdvisedCommand {
             AdvisedCommand::RetryAnyway(order) => format!("{wallet} retry {order} --anyway"),
             AdvisedCommand::RetryAndWait(order) => format!("{wallet} retry {order} --wait"),
             AdvisedCommand::Abandon(order) => format!("{wallet} abandon {order}"),
-            AdvisedCommand::Bump { txid, needs_rate, from_payment } => {
+            AdvisedCommand::Bump { txid, needs_rate, from_payment, fee } => {
                 let rate = if needs_rate { " --fee-rate RATE" } else { "" };
                 let source = if from_payment { " --from-payment" } else { "" };
-                format!("{wallet} bump {txid}{rate}{source}")
+                format!("{wallet} bump {txid}{rate}{}{source}", fee_options(fee))
             }
             AdvisedCommand::SpeedUp(txid) => format!("{wallet} speed-up {txid}"),
+            AdvisedCommand::SpeedUpWith(txid, fee) => format!("{wallet} speed-up {txid}{}", fee_options(fee)),
             AdvisedCommand::Cancel(txid) => format!("{wallet} cancel {txid}"),
             AdvisedCommand::Transaction(txid) => format!("{wallet} transaction {txid}"),
         }
@@ -73,6 +80,14 @@ impl AdvisedCommand {
             _ => format!("`{line}`"),
         }
     }
+}
+
+/// The options that ask for this fee, each after a space.
+fn fee_options(fee: FeeRequest) -> String {
+    let rate = fee.rate.map(|rate| format!(" --fee-rate {}", rate.to_string().trim_end_matches(" notch/byte")));
+    let blocks = fee.confirm_within.map(|blocks| format!(" --confirm-within {blocks}"));
+    let limit = fee.max_fee.map(|limit| format!(" --max-fee {limit}"));
+    [rate, blocks, limit].into_iter().flatten().collect()
 }
 
 impl fmt::Display for ShownTxid {

@@ -73,7 +73,7 @@ pub enum ProgramError {
     Remade { new: Txid, is_confirmed: bool },
     /// `speed-up` has no coin for its child.
     #[error("{source}")]
-    NoFreeOutput { source: WaitingError, instead: Option<Remedy> },
+    NoFreeOutput { source: WaitingError, instead: Option<Box<Remedy>> },
     /// The command line is wrong in a way that its parser does not see.
     #[error("{problem}")]
     Usage { problem: String },

@@ -98,7 +98,7 @@ impl ProgramError {
                 format!("{} cancels the new payment", quoted(Cancel(ShownTxid::Whole(*new))))
             }
             ProgramError::NoFreeOutput { instead: Some(remedy), .. } => {
-                let command = AdvisedCommand::of_remedy(*remedy, ShownTxid::Whole, false);
+                let command = AdvisedCommand::of_remedy(**remedy, ShownTxid::Whole, false);
                 format!("to pay more, run {}", quoted(command))
             }
             ProgramError::NoFreeOutput { source: WaitingError::SpentByUnsent { .. }, .. } => {

@@ -7,7 +7,7 @@ use tally_primitives::units::Height;
 use tally_rpc::client::{Client, ClientError};
 use tally_rpc::outbid::Outbid;
 use tally_wallet_library::payments::{OnlineWallet, SyncedState};
-use tally_wallet_library::spending::Remedy;
+use tally_wallet_library::spending::{FeeRequest, Remedy};
 
 use super::advice::{AdvisedCommand, ShownTxid};
 use super::{Context, Notices};
@@ -82,7 +82,7 @@ pub(super) fn how_to_pay_more(context: &Context, remedy: AdvisedCommand) -> Stri
 
 /// The command that pays more for a transaction, and removes no payment. `None` also if the node does not answer.
 pub(super) fn find_remedy(online: &mut OnlineWallet, synced: &SyncedState, txid: Txid) -> Option<AdvisedCommand> {
-    let remedy = Remedy::find(online, synced, txid).ok()??;
+    let remedy = Remedy::find(online, synced, txid, FeeRequest::default()).ok()??;
     Some(AdvisedCommand::of_remedy(remedy, ShownTxid::Short, online.nodes.light_client().is_some()))
 }
 

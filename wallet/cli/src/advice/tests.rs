@@ -1,13 +1,18 @@
 use std::path::Path;
 
 use tally_primitives::hash::Txid;
+use tally_primitives::units::{Amount, FeeRate};
 use tally_process::arguments;
+use tally_wallet_library::spending::FeeRequest;
 
 use super::{AdvisedCommand, ShownTxid};
 use crate::args::{Arguments, Command};
 use crate::ids::TypedTxid;
 
 const TXID: Txid = Txid::from_bytes([0xab; 32]);
+
+/// What the owner fills in for `RATE`.
+const TYPED_RATE: FeeRate = FeeRate::from_notches_per_kilobyte(2_500);
 
 fn shown(typed: TypedTxid) -> ShownTxid {
     match typed {
@@ -29,12 +34,15 @@ fn meaning(command: Command) -> AdvisedCommand {
             _ => panic!("no advice has these options: {args:?}"),
         },
         Command::Abandon(args) => AdvisedCommand::Abandon(args.order),
-        Command::Bump(args) => AdvisedCommand::Bump {
-            txid: shown(args.common.payment),
-            needs_rate: args.common.paying.fee.fee_rate.is_some(),
-            from_payment: args.from_payment,
+        Command::Bump(args) => {
+            let mut fee = FeeRequest::from(args.common.paying.fee);
+            let needs_rate = fee.rate.take_if(|rate| *rate == TYPED_RATE).is_some();
+            AdvisedCommand::Bump { txid: shown(args.common.payment), needs_rate, from_payment: args.from_payment, fee }
+        }
+        Command::SpeedUp(args) => match FeeRequest::from(args.paying.fee) {
+            fee if fee == FeeRequest::default() => AdvisedCommand::SpeedUp(shown(args.payment)),
+            fee => AdvisedCommand::SpeedUpWith(shown(args.payment), fee),
         },
-        Command::SpeedUp(args) => AdvisedCommand::SpeedUp(shown(args.payment)),
         Command::Cancel(args) => AdvisedCommand::Cancel(shown(args.payment)),
         Command::Transaction(args) => AdvisedCommand::Transaction(shown(args.txid)),
         other => panic!("no advice has this command: {other:?}"),
@@ -69,7 +77,19 @@ fn the_parser_understands_advice_about_transactions() {
             assert_is_understood(advice(txid));
         }
         for (needs_rate, from_payment) in [(false, false), (false, true), (true, false), (true, true)] {
-            assert_is_understood(Bump { txid, needs_rate, from_payment });
+            assert_is_understood(Bump { txid, needs_rate, from_payment, fee: FeeRequest::default() });
         }
+    }
+}
+
+#[test]
+fn the_parser_understands_advised_fees() {
+    let txid = ShownTxid::Whole(TXID);
+    let named = FeeRequest { rate: Some(FeeRate::from_notches_per_kilobyte(20_637)), ..FeeRequest::default() };
+    let limited = FeeRequest { rate: None, confirm_within: Some(3), max_fee: Some(Amount::ONE_TALLY) };
+
+    for fee in [named, limited] {
+        assert_is_understood(AdvisedCommand::SpeedUpWith(txid, fee));
+        assert_is_understood(AdvisedCommand::Bump { txid, needs_rate: false, from_payment: true, fee });
     }
 }

@@ -1,6 +1,6 @@
 use tally_primitives::hash::Txid;
 use tally_primitives::units::Height;
-use tally_wallet_library::spending::Remedy;
+use tally_wallet_library::spending::{FeeRequest, Remedy};
 
 use super::{AdvisedCommand, FeeAdvice, ShownTxid};
 use crate::Notices;
@@ -17,7 +17,7 @@ fn light_mode_advises_a_fee_rate_once() {
     assert!(said_at(13)[0].starts_with("Waiting: 3 blocks have left it out"));
     assert!(said_at(14).is_empty());
 
-    let remedy = Remedy::Bump { txid, from_payment: false };
+    let remedy = Remedy::Bump { txid, from_payment: false, fee: FeeRequest::default() };
     assert_eq!(
         AdvisedCommand::of_remedy(remedy, ShownTxid::Short, true).line("wallet"),
         "wallet bump 01010101 --fee-rate RATE"

@@ -7,7 +7,7 @@ use tally_primitives::units::Amount;
 use super::channel::Channel;
 use super::crowd::Crowd;
 use super::replacing::smallest_coin;
-use super::support::{Network, Person, TALLY};
+use super::support::{Network, Person, TALLY, alice_and_bob};
 use super::swap::Swap;
 
 /// The estimate against a queue at 40 notches a byte, per 1,000 bytes.
@@ -278,6 +278,18 @@ fn payer_and_recipient_get_advice_that_works() {
         assert!(!person.text(&["transaction", &remedy]).contains("Waiting"));
         assert_confirms_at(&rush.network, &remedy, ESTIMATE);
     }
+}
+
+#[test]
+fn advice_after_a_speed_up_reaches_the_rate() {
+    let (network, alice, bob) = alice_and_bob(1);
+    let parent = pay(&alice, &["send", &bob.address(), "1", "--fee-rate", "1"]);
+    pay(&bob, &["speed-up", &parent, "--fee-rate", "3"]);
+    let speed_up = |rate| bob.error(1, &["speed-up", &parent, "--fee-rate", rate, "--yes"]);
+
+    assert!(speed_up("3").contains("name a higher rate"));
+    follow_advice(&bob, &speed_up("10"));
+    assert_confirms_at(&network, &parent, 10_000);
 }
 
 #[test]

@@ -33,7 +33,7 @@ const USUAL_INCREMENT: FeeRate = FeeRate::from_notches_per_byte(1);
 const ESTIMATE_STEP: FeeRate = FeeRate::from_notches_per_kilobyte(100);
 
 /// What the owner has said about the fee. The rest is the wallet's choice.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FeeRequest {
     /// The transaction's own rate.
     pub rate: Option<FeeRate>,

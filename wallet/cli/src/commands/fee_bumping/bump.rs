@@ -6,7 +6,7 @@ use tally_primitives::hash::Txid;
 use tally_primitives::units::Amount;
 use tally_wallet_core::ledger::saturating_sum;
 use tally_wallet_library::payments::{WaitingError, history};
-use tally_wallet_library::spending::{LockedWallet, Remedy, Removal};
+use tally_wallet_library::spending::{FeeRequest, LockedWallet, Remedy, Removal};
 
 use super::{FeeBumpArgs, remake_removed};
 use crate::commands::Printed;
@@ -88,7 +88,7 @@ fn descendant_to_raise(wallet: &mut LockedWallet, txid: Txid) -> Result<Option<T
     let removal = Removal::by_bump(online, synced, txid)?;
     let Some(last) = removal.transactions.first() else { return Ok(None) };
 
-    Ok(Some(match Remedy::avoiding(online, synced, txid, &removal)? {
+    Ok(Some(match Remedy::avoiding(online, synced, txid, &removal, FeeRequest::default())? {
         Some(Remedy::Bump { txid: own, .. }) if own != txid => own,
         _ => last.txid,
     }))

@@ -13,10 +13,11 @@ pub(crate) fn speed_up(context: &Context, args: &FeeBumpArgs) -> Result<Printed>
     let txid = args.payment.resolve(context)?;
     let mut wallet = paying::open(context, args.paying.consent)?;
 
-    let plan = match wallet.plan_speed_up(txid, args.paying.fee.into()) {
+    let fee = args.paying.fee.into();
+    let plan = match wallet.plan_speed_up(txid, fee) {
         // The payment has no output for a child, but another command may still pay more for it.
         Err(WalletError::Waiting(source @ (NothingForUs { .. } | SpentBy { .. } | SpentByUnsent { .. }))) => {
-            let instead = Remedy::find(&mut wallet.online, &wallet.synced, txid)?;
+            let instead = Remedy::find(&mut wallet.online, &wallet.synced, txid, fee)?.map(Box::new);
             return Err(ProgramError::NoFreeOutput { source, instead });
         }
         planned => planned?,
