@@ -105,6 +105,10 @@ pub(super) fn advice_text(advice: Advice, wallet: &str) -> String {
         Advice::Retry { order } => {
             format!("To pay, run `{}`, and never pay in another way", AdvisedCommand::Retry(order).line(wallet))
         }
+        Advice::StartAgain { order } => format!(
+            "The coins that you agreed to spend for it are gone. To pay, end the order with `{}`, and make a new one",
+            AdvisedCommand::Abandon(order).line(wallet)
+        ),
         Advice::CheckSubstitute { order, txid } => format!(
             "Your transaction {txid} pays one of its recipients. If that has paid order {}, end it with `{}`; if not, \
              run `{}`",

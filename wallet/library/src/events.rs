@@ -166,6 +166,8 @@ pub enum Difference {
 pub enum Advice {
     /// The wallet knows of no other payment for this order.
     Retry { order: OrderRef },
+    /// `retry` would refuse, because the order may spend only the agreed coins, and these are gone.
+    StartAgain { order: OrderRef },
     /// This transaction may have paid the order.
     CheckSubstitute { order: OrderRef, txid: Txid },
     /// This node cannot show whether the owner has paid in another way.

@@ -105,10 +105,15 @@ fn what_retry_would_refuse_stays_in_drops() {
     let parent = pay(&alice, &["send", &network.wallet("stranger").address(), "2"]);
     let child = pay(&alice, &["send", &bob.address(), "max"]);
 
+    let preview = alice.run(&["cancel", &parent, "--dry-run"]).stderr;
     let ended = alice.run(&["cancel", &parent, "--yes", "--json"]);
     let result: Value = serde_json::from_str(&ended.stdout).unwrap();
     assert_eq!((ended.code, &result["drops"], &result["remade"]), (0, &json!([child]), &Value::Null));
-    assert!(ended.stderr.contains("order 2 is not made again") && ended.stderr.contains("retry 2-"), "{ended:?}");
+    assert!(ended.stderr.contains("order 2 is not made again"), "{ended:?}");
+
+    for said in [preview, ended.stderr, alice.text(&["orders"])] {
+        assert!(said.contains("abandon 2-") && !said.contains("retry 2-"), "{said}");
+    }
 
     assert_eq!(alice.run(&["balance"]).stderr, "", "the owner has heard of it");
     assert_eq!(network.mempool().len(), 1);

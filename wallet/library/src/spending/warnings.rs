@@ -6,7 +6,7 @@ use tally_primitives::address::Address;
 use tally_primitives::hash::{LockHash, Txid};
 use tally_primitives::transaction::OutPoint;
 use tally_wallet_core::orders::safeguards::Cancellation;
-use tally_wallet_core::orders::{Order, OrderId, Terms};
+use tally_wallet_core::orders::{Book, Order, OrderId, Terms};
 
 use super::{Payer, Removal, Removed};
 use crate::events::{Advice, HeldBack};
@@ -49,9 +49,30 @@ impl Warning {
             Payer::Order(id) => synced.book().order(id).ok(),
             Payer::OtherCopy | Payer::Stranger => None,
         };
-        let advice = order.filter(|order| !order.is_cancelled()).map(|order| synced.advice(&synced.review(), order));
+        let advice = order.filter(|order| !order.is_cancelled()).map(|order| {
+            let is_max = order.terms().max_to().is_some();
+            let mut coins = synced.book().graph().inputs(&removed.txid).filter(|coin| replaced.contains(&coin.txid));
+            match synced.advice(&synced.review(), order) {
+                // Before the replacement is sent, no sync has seen its change.
+                Advice::Retry { order } if is_max && coins.any(|coin| has_larger_successor(synced.book(), coin)) => {
+                    Advice::StartAgain { order }
+                }
+                advice => advice,
+            }
+        });
         Some(Warning::Removes { removed, replaced: replaced.to_vec(), advice })
     }
+}
+
+/// Whether the newest attempt of the order that has made this change returns more. A `max` payment must not spend that.
+fn has_larger_successor(book: &Book, change: OutPoint) -> bool {
+    let Some(order) = book.order_with(&change.txid) else { return false };
+    let old = book.graph().get(&change.txid).and_then(|old| old.outputs.get(change.index as usize));
+    let new = order.attempts().last().and_then(|newest| book.graph().get(&newest.txid));
+    let Some((old, new)) = old.zip(new) else { return false };
+
+    let mut new_change = new.outputs.iter().filter(|output| !order.terms().pays(&output.lock));
+    !order.terms().pays(&old.lock) && new_change.next().is_some_and(|output| output.value > old.value)
 }
 
 /// A transaction that is about to be sent, or to be handed to its signers.

@@ -22,9 +22,9 @@ use std::collections::BTreeSet;
 
 use tally_primitives::hash::Txid;
 use tally_primitives::transaction::Transaction;
-use tally_wallet_core::ledger::{OwnedCoin, Snapshot};
+use tally_wallet_core::ledger::{OwnedCoin, Snapshot, saturating_sum};
 use tally_wallet_core::orders::safeguards::BlindSpot;
-use tally_wallet_core::orders::{Book, Order, OrderError, OrderId, OrderRef, Review, View};
+use tally_wallet_core::orders::{Book, Fate, Order, OrderError, OrderId, OrderRef, Review, View};
 
 use super::lookup::ForeignHistory;
 use super::{Result, Wallet, WalletError};
@@ -169,7 +169,34 @@ impl SyncedState {
         match (substitute, review.blind_spot(order, &self.blind_spots)) {
             (Some(txid), _) => Advice::CheckSubstitute { order: order.reference(), txid },
             (None, Some(spot)) => Advice::AskAnotherNode { order: order.reference(), spot: spot.clone() },
+            (None, None) if self.has_lost_agreed_coins(review, order) => {
+                Advice::StartAgain { order: order.reference() }
+            }
             (None, None) => Advice::Retry { order: order.reference() },
         }
+    }
+
+    /// Whether an order with `max` or `--coins` can get no other attempt. The snapshot lacks the coins of policies.
+    fn has_lost_agreed_coins(&self, review: &Review<'_>, order: &Order) -> bool {
+        let Some(agreement) = self.book.agreement(order) else { return false };
+        if !review.status(order).needs_attempt() || review.request_of(order).options.from.is_some() {
+            return false;
+        }
+
+        let is_free = |coin: &&OwnedCoin| coin.spent_by.is_none_or(|by| order.attempt(&by).is_some());
+        let agreed = self.snapshot.coins.iter().filter(|coin| agreement.includes(&coin.outpoint));
+        let coins: Vec<&OwnedCoin> = agreed.filter(is_free).collect();
+        let outpoints = Vec::from_iter(coins.iter().map(|coin| coin.outpoint));
+        let value = saturating_sum(coins.iter().map(|coin| coin.value));
+        if agreement.is_lost() || !agreement.allows(&outpoints, value) {
+            return true;
+        }
+
+        // A missing coin may return, and so may the change of another stuck order.
+        let Some(newest) = order.payments().next_back() else { return false };
+        let is_replaced = matches!(review.fate(newest.txid), Fate::Blocked { by: Some(_) });
+        let mut parents = self.book.graph().inputs(&newest.txid).filter_map(|coin| self.book.order_with(&coin.txid));
+        let has_stuck_parent = parents.any(|parent| review.status(parent).needs_attempt());
+        coins.len() < agreement.min_coins() && is_replaced && !has_stuck_parent
     }
 }
