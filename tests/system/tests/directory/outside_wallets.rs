@@ -169,6 +169,20 @@ fn a_restored_payment_survives_a_kill() {
 }
 
 #[test]
+fn a_lost_payment_settles_no_purpose() {
+    let shell = with_own_wallet("testnet up --detach --nodes 1 --seed 12");
+    shell.must(PAY_RENT);
+    shell.must("testnet save paid.tar.gz");
+    shell.must("testnet mine node-1 --blocks 101");
+    shell.must(&format!("{OWN} balance"));
+
+    shell.must("testnet restore paid.tar.gz");
+    lose_mempools(&shell, &["node-1"]);
+    shell.must(PAY_RENT);
+    assert_eq!(bob_has_got(&shell), 10);
+}
+
+#[test]
 fn a_restored_payment_survives_a_reorg() {
     let shell = with_own_wallet("testnet up --detach --nodes 2 --seed 11");
     shell.must("testnet partition node-1");

@@ -246,6 +246,11 @@ impl Book {
         open.chain(self.forgotten.receipts.iter().flat_map(Receipt::txids)).collect()
     }
 
+    /// Whether the wallet could send this transaction again, also for an order that it has forgotten.
+    pub fn has_transaction(&self, txid: &Txid) -> bool {
+        self.graph.contains(txid) || self.forgotten.graph.contains(txid)
+    }
+
     /// Whether an archived receipt does not count. The archive only grows, so it still has the forgotten ones.
     pub fn has_forgotten(&self, receipt: &Receipt) -> bool {
         self.forgotten.receipts.iter().any(|old| old.txid == receipt.txid && old.order == receipt.order)

@@ -102,7 +102,10 @@ impl Wallet {
         snapshot: &Snapshot,
         mut wanted: BTreeSet<Txid>,
     ) -> Result<Survivors> {
-        let restored = testnet.chain().map(|chain| chain.restored_nodes).unwrap_or_default();
+        let mut restored = testnet.chain().map(|chain| chain.restored_nodes).unwrap_or_default();
+        // If a node has lost the payment of a finished order, nobody can send it again. Its purpose must become free.
+        restored.mempools.retain(|txid| self.file.state().book.has_transaction(txid));
+
         let own = self.ledger().records().chain(&snapshot.waiting);
         let txids = own.map(|record| record.txid).chain(restored.mempools).collect();
         let mut survivors = Survivors { txids, tip: snapshot.height, ..Survivors::default() };

@@ -120,7 +120,7 @@ fn a_large_mempool_is_recorded_beside_the_id() {
     let dir = tempfile::tempdir().unwrap();
     let (layout, unpacked) = unpacked(dir.path());
     save_json(&unpacked.restored_nodes(), &restored).unwrap();
-    unpacked.commit(&[]).unwrap();
+    unpacked.commit(&["node-1/blocks".into()]).unwrap();
     finish(&layout).unwrap();
 
     assert_eq!(Chain::in_directory(layout.dir()).unwrap().restored_nodes, restored);
