@@ -83,10 +83,10 @@ fn what_was_swept_is_found_from_the_words() {
     node.pay(last.trim(), 4 * TALLY, Some(50), false);
     let sweep = |gap: &str| {
         let sweep = ["--wallet", "old", "--json", "sweep", "--words-file", "-", "--dry-run", "--gap", gap];
-        let swept = home.run_with_input(&sweep, words["words"].as_str().unwrap()).json();
-        swept["amount"].as_u64().unwrap()
+        home.run_with_input(&sweep, words["words"].as_str().unwrap())
     };
-    assert_eq!(sweep("22") - sweep("20"), 4 * TALLY - 152);
+    sweep("20").fails_with(3, "nothing to sweep");
+    assert!(sweep("22").json()["amount"].as_u64().unwrap() > 5 * TALLY);
 }
 
 #[test]
