@@ -42,9 +42,11 @@ fn both_sides_claim_swaps_of_each_version() {
         let devnet = fixture.start_devnet();
         let second = fixture.start_node("second/network.toml", "second/node");
 
+        // With this command, the swap joins Bob's wallets. Then another command claims.
+        assert_eq!(fixture.json("wallet swap next second/swap.bob --yes")["step"], "waiting_for_claim");
         assert_eq!(fixture.json("wallet swap next devnet/swap.alice --yes")["step"], "claimed");
         second.generate_to(1, &SECOND_MINER.parse().expect("an address"));
-        assert_eq!(fixture.json("wallet swap next second/swap.bob --yes")["step"], "claimed");
+        fixture.wallet("devnet/bob", "balance");
         devnet.generate(1);
 
         assert_eq!(fixture.json("wallet swap next devnet/swap.alice --yes")["step"], "done");

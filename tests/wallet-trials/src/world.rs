@@ -286,6 +286,26 @@ impl World {
         said
     }
 
+    /// Runs two commands of one wallet at the same time.
+    pub fn run_at_once(&mut self, wallet: WalletId, commands: [&[&str]; 2]) {
+        let name = self.name(wallet).to_owned();
+        let options = [vec!["--wallet".to_owned(), self.path(&name)], self.node.options(Way::Rpc)].concat();
+        let run = |arguments: &[&str]| {
+            let typed = Vec::from_iter(options.iter().cloned().chain(arguments.iter().map(|word| (*word).to_owned())));
+            program::run(&typed, Fate::Undisturbed)
+        };
+
+        let results = thread::scope(|scope| {
+            let running = commands.map(|arguments| scope.spawn(|| run(arguments)));
+            running.map(|command| command.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        });
+
+        self.script.line("# The next two commands run at the same time.".to_owned());
+        for (arguments, said) in commands.into_iter().zip(results) {
+            self.script.wallet(&name, false, arguments, None, &said);
+        }
+    }
+
     /// If something is to happen on the way to the node, the command goes over the border.
     fn lead_over_border(&mut self, typed: &mut Vec<String>) {
         let Some(fault) = self.fault.take() else { return };

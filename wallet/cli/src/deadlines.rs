@@ -134,7 +134,7 @@ fn take_urgent_step(
 
 /// The settings beside a wallet name its nodes, so this needs no passphrase.
 fn look_at_other_network(context: &Context, wallet: &Path, leg: Leg, check: &mut SwapCheck) -> Result<()> {
-    let context = context.for_wallet(wallet)?;
+    let context = context_without_questions(context, wallet)?;
     let params = context.params(Some(Closed::read(wallet)?.mark()))?;
     if params.genesis_hash() != check.kept.state.side(leg).genesis {
         return Err(ContractError::WalletElsewhere { wallet: real_path(wallet) }.into());
@@ -151,7 +151,7 @@ fn take_with_other_wallet(
     step: UrgentStep,
     check: &mut SwapCheck,
 ) -> Result<Option<Taken>> {
-    let context = context.for_wallet(wallet)?;
+    let context = context_without_questions(context, wallet)?;
     let opened = context.open_without_asking();
     let mut online = context.with_nodes(opened.ok_or(ContractError::WalletClosed { wallet: real_path(wallet) })?)?;
     online.nodes.limit_calls(OTHER_NODE_TIMEOUT);
@@ -159,6 +159,13 @@ fn take_with_other_wallet(
     let taken = check.take(step, &mut online)?;
     online.wallet.file.remember(&check.changes_for(&online.wallet));
     Ok(taken)
+}
+
+/// The context of the other wallet. It asks nothing, not even about the certificate of a node.
+fn context_without_questions(context: &Context, wallet: &Path) -> Result<Context> {
+    let mut other = context.for_wallet(wallet)?;
+    other.is_background = true;
+    Ok(other)
 }
 
 fn describe_step(swap: &KeptSwap, step: UrgentStep, taken: Taken) -> String {

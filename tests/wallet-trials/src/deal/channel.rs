@@ -9,7 +9,7 @@ use crate::world::{WalletId, World};
 
 const CAPACITY: u64 = 10 * TALLY;
 /// Blocks until Alice can take everything back.
-const LOCK: u32 = 40;
+pub(super) const LOCK: u32 = 40;
 /// Bob closes at the latest this many blocks after the opening: 14 before the end, as the wallet advises.
 const LATEST_CLOSE: u32 = LOCK - 14;
 /// Amounts of payments, as they are typed.
@@ -72,7 +72,7 @@ pub fn play(world: &mut World, numbers: &mut Numbers) -> Vec<Complaint> {
     channel.check([leaver != 0, leaver != 1])
 }
 
-fn open(world: &mut World, alice: WalletId, bob: WalletId) {
+pub(super) fn open(world: &mut World, alice: WalletId, bob: WalletId) {
     let text = |value: serde_json::Value| value.as_str().unwrap_or_default().to_owned();
     let key = text(world.ok(bob, &["policy", "key"])["key"].take());
     let address = text(world.ok(bob, &["address"])["address"].take());

@@ -1,7 +1,9 @@
 //! Two people with a swap or a channel, and what may go wrong: killed programs, nodes that do not answer, rising fees, reorganisations, and a partner
 //! who stops. A side that looks once a block gets the partner's coins, or its own ones back.
+//! In every fourth deal, one side runs only everyday commands.
 
 mod channel;
+mod everyday;
 mod luck;
 pub mod swap;
 
@@ -27,6 +29,10 @@ const TALLY: u64 = 100_000_000;
 const USUAL_FEES: u64 = TALLY / 20;
 
 pub fn run(seed: u64) -> Outcome {
+    if seed % 4 == 1 {
+        return run_everyday(seed / 4);
+    }
+
     let mut numbers = Numbers::of(seed);
     if numbers.once_in(3) {
         let mut world = World::new(seed);
@@ -35,6 +41,21 @@ pub fn run(seed: u64) -> Outcome {
     }
     let mut worlds = World::pair(seed);
     let complaints = caught(|| swap::play(&mut worlds, &mut numbers));
+    outcome(complaints, &worlds)
+}
+
+/// A deal in which one side runs only everyday commands. Alice's swap, Bob's swap and Bob's channel take turns.
+pub fn run_everyday(seed: u64) -> Outcome {
+    let mut numbers = Numbers::of(seed);
+    let user = (seed % 3) as usize;
+    if user == 2 {
+        let mut world = World::new(seed);
+        let complaints = caught(|| everyday::play_channel(&mut world, &mut numbers));
+        return outcome(complaints, &[world]);
+    }
+
+    let mut worlds = World::pair(seed);
+    let complaints = caught(|| everyday::play_swap(&mut worlds, user, &mut numbers));
     outcome(complaints, &worlds)
 }
 

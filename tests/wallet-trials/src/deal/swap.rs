@@ -7,7 +7,7 @@ use crate::numbers::Numbers;
 use crate::world::{WalletId, World};
 
 /// The amounts that Alice and Bob give.
-const GIVEN: [u64; 2] = [10 * TALLY, 25 * TALLY];
+pub(super) const GIVEN: [u64; 2] = [10 * TALLY, 25 * TALLY];
 /// A refund may cost this part of its coins, because it has no deadline.
 const REFUND_FEE: u64 = 32;
 /// A claim may cost this part, in the last block before the partner's lock ends.

@@ -5,6 +5,7 @@
 
 mod blind_spots;
 mod consent;
+mod deadlines;
 mod fee_bumps;
 mod loss_reports;
 mod order_terms;

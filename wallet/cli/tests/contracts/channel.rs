@@ -271,17 +271,10 @@ fn an_unclosed_channel_is_refunded() {
     let refund_height = status["refund_height"].as_u64().unwrap();
     channel.network.mine_until(refund_height - 7);
     assert_eq!(channel.pay("1"), 2 * TALLY);
-    // A payment might not be confirmed before the time lock ends, so the receiver is told to close.
-    channel.network.mine(1);
-    let late = channel.payer.text(&["channel", "pay", "pay", "1"]);
-    let late = channel.receiver.receive("late", &late);
-    assert!(channel.receiver.error(1, &["channel", "receive", "earn", &late]).contains("close the channel now"));
+    assert!(channel.receiver.text(&["channel", "status", "earn"]).contains("its time lock ends soon"));
     channel.network.mine_until(refund_height - 2);
     channel.payer.error(1, &["channel", "refund", "pay"]);
-    let status = || channel.receiver.text(&["channel", "status", "earn"]);
-    assert!(status().contains("its time lock ends soon"));
     channel.network.mine(1);
-    assert!(status().contains("its time lock has ended"));
     let refund = channel.payer.json(&["channel", "refund", "pay"]);
     assert_eq!((&refund["state"], &refund["paid"]), (&"refunding".into(), &0.into()));
     assert!(channel.payer.error(1, &["channel", "pay", "pay", "1"]).contains("taken everything back"));
@@ -335,7 +328,7 @@ fn only_the_channels_own_coin_ends_it() {
     let back = ["send", &channel.payer.address(), "max", "--from", &policy, "--coins", &coin, "--yes"];
     channel.payer.json(&back);
     channel.network.mine(1);
-    assert_eq!(channel.receiver.json(&["channel", "status", "earn"])["state"], "open");
+    assert_eq!(channel.payer.json(&["channel", "status", "pay"])["state"], "open");
     assert_eq!(channel.receiver.json(&["channel", "close", "earn"])["state"], "closing");
 
     // The time is over, so a child lifts both to the highest rate. The payer has paid for the 422 bytes of the parent at 1.

@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use serde_json::Value;
+use tally_primitives::units::Amount;
+
 use super::channel::Channel;
 use super::crowd::Crowd;
 use super::support::TALLY;
@@ -83,7 +86,12 @@ fn a_closing_in_a_rush_hour_gets_a_child() {
     channel.leave(1);
     crowd.pay(40, 30);
 
-    assert!(channel.said_by_balance(&[]).contains("pays a fee for both"));
+    let ended = channel.receiver.run(&["balance", "--json"]);
+    let balance: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let remains = Amount::from_notches(balance["pending"].as_u64().unwrap());
+    let fee = Amount::from_notches(3 * TALLY - remains.to_notches());
+    assert!(ended.stderr.contains(&format!("That fee is {fee} TALLY, and {remains} TALLY remain")), "{ended:?}");
+
     channel.network.mine(1);
     assert_eq!(channel.payer.json(&["channel", "status", "pay"])["state"], "closed");
 }
@@ -116,26 +124,66 @@ fn a_failure_warns_until_a_block_has_the_refund() {
 
 #[test]
 #[ignore = "long"]
+fn commands_without_a_sync_close_too() {
+    let mut channel = Channel::with_two_payments();
+    channel.receiver.receive("late", &channel.payer.text(&["channel", "pay", "pay", "1"]));
+    channel.leave(2);
+
+    for command in [&["policy", "list"][..], &["channel", "status", "earn"], &["channel", "receive", "earn", "late"]] {
+        let ended = channel.receiver.run(command);
+        assert!(ended.stderr.contains(CLOSES), "{command:?}: {ended:?}");
+        assert_eq!(ended.stderr.contains("accepts no more payments"), command.contains(&"receive"), "{ended:?}");
+        channel.network.lose_mempool();
+    }
+}
+
+#[test]
 fn an_old_state_file_lowers_no_payment() {
     let channel = Channel::open();
+    let Channel { network, receiver, .. } = &channel;
+    fs::copy(receiver.path("earn"), receiver.path("old")).unwrap();
     channel.pay("1");
-    fs::copy(channel.receiver.path("earn"), channel.receiver.path("old")).unwrap();
+    fs::copy(receiver.path("payment"), receiver.path("first")).unwrap();
     channel.pay("2");
 
-    channel.receiver.text(&["channel", "status", "old"]);
+    let refused = receiver.error(1, &["channel", "receive", "old", "first"]);
+    assert!(refused.contains("adds nothing: 3.00000000 TALLY were paid before"), "{refused}");
+
+    assert_eq!(receiver.json(&["channel", "close", "old"])["paid"], 3 * TALLY);
+    network.mine(1);
+    assert_eq!(receiver.confirmed(), 3 * TALLY);
+}
+
+#[test]
+#[ignore = "long"]
+fn an_old_wallet_file_lowers_no_payment() {
+    let channel = Channel::open();
+    channel.pay("1");
+    let old = fs::read(&channel.receiver.file).unwrap();
+    channel.pay("2");
+    fs::write(&channel.receiver.file, old).unwrap();
+
     channel.leave(2);
     assert!(channel.said_by_balance(&[]).contains(CLOSES));
 }
 
 #[test]
 #[ignore = "long"]
-fn the_state_file_teaches_an_old_wallet_file() {
-    let channel = Channel::open();
-    let old = fs::read(&channel.receiver.file).unwrap();
-    channel.pay("3");
-    fs::write(&channel.receiver.file, old).unwrap();
+fn a_bumped_opening_voids_a_larger_payment() {
+    let channel = Channel::offer("10");
+    let Channel { network, payer, receiver } = &channel;
+    let accept = |opening| receiver.text(&["channel", "accept", "earn", opening, "--confirmations", "0"]);
+    accept("opening");
+    channel.pay("5");
+    fs::copy(receiver.path("earn"), receiver.path("old")).unwrap();
 
-    channel.receiver.text(&["channel", "status", "earn"]);
-    channel.leave(2);
-    assert!(channel.said_by_balance(&[]).contains(CLOSES));
+    payer.json(&["bump", &network.mempool()[0], "--yes"]);
+    network.mine(6);
+    receiver.receive("newer", payer.json(&["channel", "status", "pay"])["opening"].as_str().unwrap());
+    accept("newer");
+    channel.pay("2");
+
+    assert_eq!(receiver.json(&["channel", "close", "old"])["paid"], 2 * TALLY);
+    network.mine(1);
+    assert_eq!(receiver.confirmed(), 2 * TALLY);
 }

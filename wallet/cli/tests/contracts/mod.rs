@@ -25,4 +25,5 @@ mod swap;
 pub mod terminal;
 mod traps;
 mod twins;
+mod urgent;
 mod warnings;

@@ -122,12 +122,18 @@ fn others_sign_the_replacement_of_a_shared_payment() {
 
 #[test]
 #[ignore = "long"]
-fn an_old_state_file_costs_no_silent_loss() {
+fn two_old_files_cost_no_silent_loss() {
     let mut channel = Channel::open();
     channel.pay("3");
     fs::copy(channel.receiver.path("earn"), channel.receiver.path("old")).unwrap();
+    let old_wallet = fs::read(&channel.receiver.file).unwrap();
     channel.pay("5");
+
+    fs::write(&channel.receiver.file, old_wallet).unwrap();
+    fs::rename(channel.receiver.path("earn"), channel.receiver.path("away")).unwrap();
     assert_eq!(channel.receiver.json(&["channel", "close", "old"])["state"], "closing");
+    fs::rename(channel.receiver.path("away"), channel.receiver.path("earn")).unwrap();
+
     // Nodes keep the old transaction.
     let status = channel.receiver.json(&["channel", "status", "earn"]);
     assert_eq!((&status["paid"], &status["lost"]), (&(3 * TALLY).into(), &(5 * TALLY).into()));

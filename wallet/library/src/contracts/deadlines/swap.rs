@@ -12,6 +12,7 @@ use crate::contracts::swap::{
     Chain, Leg, Role, SwapState, UrgentStep, can_refund, claim_deadline, ending_depth, plan_claim, revealed,
     urgent_step,
 };
+use crate::files::failpoint;
 use crate::files::state_file::StateFile;
 use crate::payments::{OnlineWallet, Result, Wallet};
 use crate::sources::Nodes;
@@ -102,6 +103,7 @@ impl SwapCheck {
             Leg::Get => &mut self.state.claim,
         };
         let Some(transaction) = online.plan_taking(&taking, last.as_ref())? else { return Ok(None) };
+        failpoint::hit("payment.decided");
         online.send_taking(&transaction)?;
 
         let fee = taking.fee_of(&transaction).unwrap_or_default();
