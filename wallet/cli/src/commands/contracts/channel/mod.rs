@@ -495,9 +495,7 @@ impl ShownChannel {
         }
         lines.extend(self.lost.map(|lost| match *paid > Amount::ZERO {
             true => {
-                format!(
-                    "An old copy of the state file has closed the channel: {lost} TALLY that were paid later are lost."
-                )
+                format!("An old copy of your files has closed the channel: {lost} TALLY that were paid later are lost.")
             }
             false => format!("{lost} TALLY that were paid are lost, unless a block has your last transaction instead."),
         }));

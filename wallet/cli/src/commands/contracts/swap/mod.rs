@@ -40,7 +40,8 @@ Alice reads his answer:
 Both repeat this until it says that the swap is over:
   wallet swap next swap.…
 
-You cannot lose coins if you run `next` often enough: at least once in the time that each step names.")]
+You cannot lose coins if you use one of your wallets often enough: at least once in the time that each step names. \
+Commands such as `balance` claim and refund too.")]
 pub enum SwapCommand {
     /// Offer a swap, and print the message for the partner
     Offer(OfferSwap),
