@@ -137,7 +137,28 @@ pub enum Command {
     },
 }
 
+impl Command {
+    /// Whether it first does what is urgent for swaps and channels, if it asks a node. The others send nothing unasked.
+    fn meets_deadlines(&self) -> bool {
+        let paying = match self {
+            Command::Cancel(_) | Command::Abandon(_) | Command::Orders(_) => return false,
+            Command::Send(args) => &args.paying,
+            Command::Retry(args) => &args.paying,
+            Command::Bump(args) => &args.common.paying,
+            Command::SpeedUp(args) => &args.paying,
+            Command::Sweep(args) => &args.paying,
+            Command::Coins(coins::CoinsArgs { action: Some(coins::CoinsAction::Merge(paying)) }) => paying,
+            _ => return true,
+        };
+        !paying.consent.dry_run
+    }
+}
+
 pub(super) fn run_command(context: &Context, command: Command) -> Result<Printed> {
+    let mut context = context.clone();
+    context.meets_deadlines = command.meets_deadlines();
+
+    let context = &context;
     match command {
         Command::Create(options) => create::create(context, &options),
         Command::Restore(options) => create::restore(context, &options),

@@ -82,6 +82,8 @@ pub struct Context {
     pub notices: Notices,
     pub json: bool,
     pub is_background: bool,
+    /// Whether the command does what is urgent for swaps and channels.
+    pub(super) meets_deadlines: bool,
     /// Says whose wallet this is, if the program has chosen it.
     pub note_on_opening: Option<String>,
     /// The value of `--node`: the only node of the wallet's local testnet that the command asks.
@@ -150,6 +152,7 @@ impl Context {
             notices: notices.clone(),
             json: global.json,
             is_background: global.background,
+            meets_deadlines: false,
             note_on_opening: None,
             node: global.node,
             has_typed_urls: !global.rpc.is_empty(),
@@ -251,11 +254,7 @@ impl Context {
         Config { network, ..self.config.clone() }
     }
 
-    /// Opens the wallet together with its nodes, and connects to none of them yet. Most commands need [`Context::online`].
-    pub fn online_without_sending(&self) -> Result<OnlineWallet, ProgramError> {
-        self.with_nodes(self.open()?)
-    }
-
+    /// Connects to none of the nodes yet. Most commands need [`Context::online`].
     pub fn with_nodes(&self, wallet: Wallet) -> Result<OnlineWallet, ProgramError> {
         Ok(OnlineWallet { nodes: self.nodes(&wallet.params)?, wallet })
     }

@@ -16,7 +16,6 @@ use tally_wallet_library::payments::{OnlineWallet, Wallet, WalletError, swap_nam
 use tally_wallet_library::sources::NodesError;
 
 use super::context::{Context, command_for};
-use super::options::Consent;
 use super::{ProgramError, Result};
 
 /// The time limit for each answer of the other network's node. The command itself does not need that node.
@@ -46,14 +45,9 @@ impl Skip {
 impl Context {
     /// Opens the wallet together with its nodes, and meets its deadlines.
     pub fn online(&self) -> Result<OnlineWallet> {
-        let mut online = self.online_without_sending()?;
+        let mut online = self.with_nodes(self.open()?)?;
         self.meet_deadlines(&mut online, Skip::Nothing);
         Ok(online)
-    }
-
-    /// [`Context::online`] for a payment. A dry run sends nothing.
-    pub(super) fn online_to_pay(&self, consent: Consent) -> Result<OnlineWallet> {
-        if consent.dry_run { self.online_without_sending() } else { self.online() }
     }
 
     /// [`Context::meet_deadlines`] for a command that also works without nodes.
@@ -70,7 +64,7 @@ impl Context {
 
     pub(super) fn meet_deadlines(&self, online: &mut OnlineWallet, skip: Skip) {
         // The node of `--node` may be on the other side of a split.
-        if online.nodes.is_pinned() {
+        if !self.meets_deadlines || online.nodes.is_pinned() {
             return;
         }
 
@@ -100,7 +94,8 @@ fn continue_swap(context: &Context, online: &mut OnlineWallet, swap: KeptSwap, m
     if let Err(error) = result
         && check.needs_owner()
     {
-        context.notices.warning(describe_failure(&check, &error));
+        let name = swap_name(&check.kept.state.offer.hash);
+        context.notices.warning(format_args!("this command cannot continue {name}: {error}. So {}", advise(&check)));
     }
 }
 
@@ -122,7 +117,13 @@ fn take_urgent_step(
 
     let taken = match check.urgent_step() {
         None => return own_look.map_err(ProgramError::from).and(other_look),
-        Some(step) if step.leg() == Leg::Give && !may_refund => return Ok(()),
+        Some(UrgentStep::Refund) if !may_refund => {
+            let name = swap_name(&check.kept.state.offer.hash);
+            let advice = advise(check);
+            context.notices.note(format_args!("your refund in {name} is due. Unless this command sends it, {advice}"));
+            return Ok(());
+        }
+        Some(UrgentStep::BumpRefund) if !may_refund => return Ok(()),
         Some(step) if step.leg() == own_leg => check.take(step, online)?.map(|taken| (step, taken)),
         Some(step) => take_with_other_wallet(context, &other_wallet, step, check)?.map(|taken| (step, taken)),
     };
@@ -182,7 +183,8 @@ fn describe_step(swap: &KeptSwap, step: UrgentStep, taken: Taken) -> String {
     format!("{what}. Transaction {txid} pays a fee of {fee} TALLY, and {remains} TALLY remain for {}", wallet.display())
 }
 
-fn describe_failure(check: &SwapCheck, error: &ProgramError) -> String {
+/// What the owner must run, and before which block.
+fn advise(check: &SwapCheck) -> String {
     let KeptSwap { state_file, state, partners_network, claim_before, .. } = &check.kept;
 
     let command = if check.has_state_file {
@@ -191,13 +193,11 @@ fn describe_failure(check: &SwapCheck, error: &ProgramError) -> String {
         let leg = check.urgent_step().map_or(Leg::Get, UrgentStep::leg);
         format!("{} balance", command_for(&real_path(state.wallet(leg))))
     };
-    let when = if check.can_lose() {
-        let end = state.side(Leg::Get).refund_height;
-        format!(
-            "before block {claim_before} of {partners_network}: from block {end} the partner can take both payments"
-        )
-    } else {
-        "to take your coins back".to_owned()
-    };
-    format!("this command cannot continue {}: {error}. Run `{command}` {when}", swap_name(&state.offer.hash))
+    if !check.can_lose() {
+        return format!("run `{command}` to take your coins back");
+    }
+
+    let when = if check.is_late() { "now".to_owned() } else { format!("before block {claim_before}") };
+    let end = state.side(Leg::Get).refund_height;
+    format!("run `{command}` {when}: from block {end} of {partners_network} the partner can take both payments")
 }

@@ -9,6 +9,7 @@ use tally_primitives::transaction::OutPoint;
 use tally_wallet_library::payments::{OnlineWallet, OrderHandling, SyncOptions, few};
 use tally_wallet_library::sources::Scope;
 
+use super::deadlines::Skip;
 use super::table::TXID_DIGITS;
 use super::{Context, Result};
 
@@ -70,7 +71,7 @@ impl FromStr for TypedCoin {
 impl TypedTxid {
     /// The transaction of the wallet that this means. A whole id needs neither the wallet nor a node.
     pub fn resolve(&self, context: &Context) -> Result<Txid> {
-        Ok(self.among(&candidates(context, [self])?)?)
+        Ok(resolve_all(context, &[self])?[0])
     }
 
     fn among(&self, known: &BTreeSet<Txid>) -> Result<Txid, IdError> {
@@ -96,21 +97,30 @@ impl TypedCoin {
 }
 
 pub fn resolve_coins(context: &Context, coins: &[TypedCoin]) -> Result<Vec<OutPoint>> {
-    let known = candidates(context, coins.iter().map(|coin| &coin.txid))?;
-    coins.iter().map(|coin| Ok(OutPoint { txid: coin.txid.among(&known)?, index: coin.index })).collect()
+    let txids = resolve_all(context, &Vec::from_iter(coins.iter().map(|coin| &coin.txid)))?;
+    Ok(txids.into_iter().zip(coins).map(|(txid, coin)| OutPoint { txid, index: coin.index }).collect())
 }
 
-/// Every id that a table of the wallet can show, if any typed id is short.
-fn candidates<'a>(context: &Context, typed: impl IntoIterator<Item = &'a TypedTxid>) -> Result<BTreeSet<Txid>> {
-    if typed.into_iter().all(|txid| matches!(txid, TypedTxid::Whole(_))) {
-        return Ok(BTreeSet::new());
+/// The transactions that typed ids mean. It opens the wallet only if one of them is short.
+fn resolve_all(context: &Context, typed: &[&TypedTxid]) -> Result<Vec<Txid>> {
+    let among = |known: &BTreeSet<Txid>| typed.iter().map(|txid| txid.among(known)).collect::<Result<_, _>>();
+    if typed.iter().all(|txid| matches!(txid, TypedTxid::Whole(_))) {
+        return Ok(among(&BTreeSet::new())?);
     }
 
+    let mut online = context.with_nodes(context.open()?)?;
+    let known = candidates(&mut online)?;
+    // A mistyped id ends the command before it could do that itself.
+    Ok(among(&known).inspect_err(|_| context.meet_deadlines(&mut online, Skip::Nothing))?)
+}
+
+/// Every id that a table of the wallet can show.
+fn candidates(online: &mut OnlineWallet) -> Result<BTreeSet<Txid>> {
     // This look sends nothing and reports no news: both are for the command itself to decide.
-    let OnlineWallet { mut wallet, mut nodes } = context.online_without_sending()?;
+    let OnlineWallet { wallet, nodes } = online;
     let options =
         SyncOptions { orders: OrderHandling::Observe, is_background: true, ..SyncOptions::new(Scope::History) };
-    let synced = wallet.sync(&mut nodes, options)?;
+    let synced = wallet.sync(nodes, options)?;
 
     let mut known: BTreeSet<Txid> = synced.snapshot.history.iter().map(|entry| entry.txid).collect();
     known.extend(synced.snapshot.coins.iter().map(|coin| coin.outpoint.txid));

@@ -4,7 +4,7 @@
 //! corrected while typing, a BIP 39 passphrase with accents in `restore` or `sweep`, and on Windows any typed or piped
 //! secret.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::env;
 use std::io::{self, IsTerminal, Read};
@@ -55,6 +55,8 @@ pub enum PromptError {
 #[derive(Clone)]
 pub struct PassphraseSource {
     file: Option<PathBuf>,
+    /// The passphrase in that file, if it is a pipe. A second wallet cannot read it again.
+    piped: Rc<OnceCell<Zeroizing<String>>>,
     /// What was typed for each wallet. A command that opens a wallet several times asks once.
     typed: Rc<RefCell<BTreeMap<PathBuf, Zeroizing<String>>>>,
     notices: Notices,
@@ -64,7 +66,7 @@ hide_in_debug!(PassphraseSource);
 
 impl PassphraseSource {
     pub fn new(file: Option<PathBuf>, notices: &Notices) -> PassphraseSource {
-        PassphraseSource { file, typed: Rc::default(), notices: notices.clone() }
+        PassphraseSource { file, piped: Rc::default(), typed: Rc::default(), notices: notices.clone() }
     }
 
     pub fn existing(&self, wallet: &Path) -> Result<Passphrase, ProgramError> {
@@ -105,10 +107,18 @@ impl PassphraseSource {
 
     /// The passphrase, if no question is needed.
     pub fn without_asking(&self) -> Result<Option<Passphrase>, ProgramError> {
-        if let Some(path) = &self.file {
-            return Ok(Some(Passphrase::new(first_line(path, &self.notices)?)));
+        let Some(path) = &self.file else {
+            return Ok(variable(PASSPHRASE_VARIABLE, &self.notices).map(Passphrase::new));
+        };
+        if let Some(piped) = self.piped.get() {
+            return Ok(Some(Passphrase::new(piped.clone())));
         }
-        Ok(variable(PASSPHRASE_VARIABLE, &self.notices).map(Passphrase::new))
+
+        let line = first_line(path, &self.notices)?;
+        if !path.is_file() {
+            self.piped.get_or_init(|| line.clone());
+        }
+        Ok(Some(Passphrase::new(line)))
     }
 }
 

@@ -91,7 +91,7 @@ struct ShownRecipient {
 }
 
 pub(crate) fn run(context: &Context, options: &OrdersArgs) -> Result<Printed> {
-    let mut online = context.online_without_sending()?;
+    let mut online = context.online()?;
     let mut synced = online.sync(without_resending(context))?;
 
     let wallet = &mut online.wallet;
@@ -236,8 +236,7 @@ fn text(orders: &[ShownOrder]) -> String {
 }
 
 pub(crate) fn abandon(context: &Context, options: &Abandon) -> Result<Printed> {
-    let mut wallet =
-        LockedWallet::lock_and_sync(context.online_without_sending()?, Consent::default(), without_resending(context))?;
+    let mut wallet = LockedWallet::lock_and_sync(context.online()?, Consent::default(), without_resending(context))?;
     let abandonment = wallet.plan_abandonment(options.order)?;
     let Abandonment { order: id, status, .. } = abandonment;
 

@@ -290,7 +290,7 @@ fn parse(wallet: &Wallet, text: &str) -> Result<PartialTransaction> {
 
 fn make(context: &Context, options: &CreatePartial) -> Result<Written> {
     read_output(&options.output)?;
-    let mut online = context.online_without_sending()?;
+    let mut online = context.with_nodes(context.open()?)?;
     let skip = Skip::refund_from(options.from.as_deref(), &online.wallet);
     context.meet_deadlines(&mut online, skip);
 
@@ -371,7 +371,7 @@ fn combine(context: &Context, options: &CombinePartials) -> Result<Written> {
 
 /// Finalises a transaction. Asks a node only if a time lock depends on it.
 fn finalise(context: &Context, text: &str, way: Option<usize>) -> Result<(OnlineWallet, Transaction)> {
-    let mut online = context.online_without_sending()?;
+    let mut online = context.with_nodes(context.open()?)?;
     let mut partial = parse(&online.wallet, text)?;
     context.meet_deadlines(&mut online, Skip::refund_by(&partial.unsigned()));
 

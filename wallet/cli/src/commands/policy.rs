@@ -286,6 +286,17 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
     let name = options.name.clone();
     let known = wallet.policy_named(&name)?;
     let (policy, text) = (known.policy.clone(), full_text(&known.policy, &known.names));
+
+    // A swap whose other network is gone for good has no other end.
+    let is_open_swap = wallet.kept_swap(&policy.hash()).is_some_and(|swap| !swap.is_over);
+    if is_open_swap {
+        context
+            .notices
+            .warning(format_args!("{name} is an open swap, whose deadline this wallet would no longer meet"));
+        prompt::agree(&format!("Forget {name} anyway?"), options.yes, "nothing was forgotten")?;
+        wallet.file.postpone(&ChangeSet::contract(policy.hash(), None));
+    }
+
     let nodes = context.nodes(&wallet.params).map_err(ProgramError::from);
     let forgotten = |name, text, held| {
         let shown = format!("Forgot {name}. {BEFORE_FORGOTTEN}\n{text}");
@@ -303,11 +314,7 @@ fn forget(context: &Context, options: &ForgetPolicy) -> Result<Printed> {
         }
         Err(error) => return Err(error),
     };
-    prompt::agree(&format!("Forget {name} anyway?"), options.yes, "nothing was forgotten")?;
-    // A swap whose other network is gone for good has no other end.
-    if wallet.kept_swap(&policy.hash()).is_some() {
-        wallet.file.postpone(&ChangeSet::contract(policy.hash(), None));
-    }
+    prompt::agree(&format!("Forget {name} anyway?"), options.yes || is_open_swap, "nothing was forgotten")?;
     wallet.forget_policy(&lock, &policy.hash())?;
     forgotten(name, text, held)
 }

@@ -54,7 +54,7 @@ pub struct Sweep {
 }
 
 pub(crate) fn run(context: &Context, options: &Sweep) -> Result<Printed> {
-    let mut online = context.online_to_pay(options.paying.consent)?;
+    let mut online = context.online()?;
     let other_file = options.from_wallet.as_ref().map(|path| file_or_person(path, &context.notices)).transpose()?;
     let source = match (&other_file, &options.keys_file) {
         (Some(path), _) => from_wallet(context, path, options, &mut online)?,
@@ -89,11 +89,9 @@ fn from_wallet(context: &Context, path: &Path, options: &Sweep, online: &mut Onl
     let passphrase = closed.is_encrypted().then(|| source.read_or_ask(path, "give --from-passphrase-file FILE"));
     let events = print_events(&context.notices, &command_for(path));
     let file = closed.open(passphrase.transpose()?.as_ref())?;
-    let mut other = Wallet::new(file, wallet.params.clone(), events, CONTRACT_COMMANDS)?;
+    let other = Wallet::new(file, wallet.params.clone(), events, CONTRACT_COMMANDS)?;
     check_other(&other.account, wallet)?;
-    if !options.paying.consent.dry_run {
-        other = context.meet_deadlines_of(other);
-    }
+    let other = context.meet_deadlines_of(other);
 
     // `--background` does not apply to the other wallet.
     let orders = if options.paying.consent.dry_run { OrderHandling::Observe } else { OrderHandling::Resend };

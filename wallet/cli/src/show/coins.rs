@@ -102,7 +102,7 @@ fn coins_of_wallet(source: &Source, options: Global, lists_all: bool) -> crate::
     if !lists_all && let Some(summary) = summary_of_wallet(source, &context)? {
         return Ok(summary);
     }
-    let OnlineWallet { mut wallet, mut nodes } = context.online_without_sending()?;
+    let OnlineWallet { mut wallet, mut nodes } = context.online()?;
 
     // Looking must not carry a payment to the other side of a split.
     let options = SyncOptions { orders: OrderHandling::Observe, ..context.sync_options(Scope::Coins) };

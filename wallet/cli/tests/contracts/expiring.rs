@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 use tally_primitives::units::Amount;
+use tally_testing::port::ClosedPort;
 
 use super::channel::Channel;
 use super::crowd::Crowd;
@@ -71,7 +72,9 @@ fn light_mode_closes_too() {
     let mut channel = Channel::with_two_payments();
     let light = ["--light", &channel.network.peer()];
     channel.leave(2);
-    assert!(channel.said_by_balance(&light).contains(CLOSES));
+    let ended = channel.receiver.run(&[&["balance", "--json"][..], &light].concat());
+    assert!(ended.stderr.contains(CLOSES), "{ended:?}");
+    assert_eq!(serde_json::from_str::<Value>(&ended.stdout).unwrap()["pending"], 3 * TALLY);
 
     channel.network.mine(1);
     assert!(!channel.said_by_balance(&light).contains("channel-"));
@@ -151,6 +154,10 @@ fn an_old_state_file_lowers_no_payment() {
 
     assert_eq!(receiver.json(&["channel", "close", "old"])["paid"], 3 * TALLY);
     network.mine(1);
+    assert_eq!(receiver.json(&["channel", "status", "old"])["state"], "closed");
+
+    let nowhere = ClosedPort::hold();
+    assert!(!receiver.error(0, &["address", "--rpc", &nowhere.url()]).contains("channel-"));
     assert_eq!(receiver.confirmed(), 3 * TALLY);
 }
 

@@ -85,10 +85,16 @@ fn a_closed_wallet_gets_command_and_deadline() {
     let said = said_by_balance(&swap.bob[1]);
     let end = swap.refund_height("first");
     assert!(said.starts_with("warning: ") && said.contains("needs its passphrase"), "{said}");
-    assert!(said.contains("swap next ") && said.contains(&format!("before block {} of first", end - 6)), "{said}");
+    assert!(
+        said.contains("swap next ") && said.contains(&format!("before block {}: from block {end} of first", end - 6)),
+        "{said}"
+    );
 
     fs::remove_file(swap.state(1)).unwrap();
     assert!(said_by_balance(&swap.bob[1]).contains(" balance` before block"));
+
+    swap.first.mine_until(end - 3);
+    assert!(said_by_balance(&swap.bob[1]).contains(" balance` now"));
 }
 
 #[test]
@@ -102,6 +108,8 @@ fn the_exceptions_send_nothing() {
     bob.run(&["cancel", "00000000", "--yes"]);
     bob.run(&["abandon", "1", "--yes"]);
     assert_eq!(swap.first.mempool().len(), 0);
+
+    assert!(bob.run(&["transaction", "00000000"]).stderr.contains(CLAIMS), "a failing command is no exception");
 }
 
 #[test]
@@ -174,4 +182,44 @@ fn the_owner_can_make_the_refund() {
     bob.json(&["send", &to, "max", "--from", &name, "--yes"]);
     swap.second.mine(1);
     assert_nearly(swap.alice[1].confirmed(), 25);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_late_refund_is_kept_for_a_reorg() {
+    let mut swap = Swap::paid();
+    swap.second.mine_until(swap.refund_height("second") + 100);
+    assert!(said_by_balance(&swap.bob[1]).contains(REFUNDS));
+    swap.second.mine(1);
+    said_by_balance(&swap.bob[1]);
+
+    swap.second.undo_block();
+    swap.second.lose_mempool();
+    assert!(said_by_balance(&swap.bob[1]).contains(REFUNDS));
+}
+
+#[test]
+#[ignore = "long"]
+fn forgetting_the_policy_ends_the_warnings() {
+    let mut swap = Swap::claimed();
+    swap.first.stop();
+    let bob = &swap.bob[1];
+    assert!(said_by_balance(bob).contains("cannot continue"));
+
+    let name = bob.json(&["policy", "list"])[0]["name"].as_str().unwrap().to_owned();
+    bob.text(&["policy", "forget", &name, "--yes"]);
+    assert_eq!(said_by_balance(bob), "");
+}
+
+#[test]
+#[ignore = "long"]
+fn an_absent_wallet_keeps_its_path() {
+    let swap = Swap::claimed();
+    let [get, give] = &swap.bob;
+
+    // Both wallet files have the same name.
+    fs::rename(&give.file, give.path("away")).unwrap();
+    assert!(said_by_balance(get).contains("cannot continue"));
+    fs::rename(give.path("away"), &give.file).unwrap();
+    assert!(said_by_balance(get).contains(CLAIMS));
 }

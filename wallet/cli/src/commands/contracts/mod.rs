@@ -74,7 +74,7 @@ impl OpenWallet {
         let Some(online) = &mut self.online else {
             let context = context?;
             self.command = context.command();
-            self.online = Some(context.online_without_sending().map_err(name_missing_wallet)?);
+            self.online = Some(context.with_nodes(context.open().map_err(name_missing_wallet)?)?);
             return Ok(());
         };
         if let Some(nodes) = context.as_ref().ok().and_then(|context| context.nodes(&online.wallet.params).ok()) {

@@ -23,7 +23,7 @@ pub(crate) fn cancel(context: &Context, args: &FeeBumpArgs) -> Result<Printed> {
 
     // The sync must not send the very payment that is being cancelled.
     let options = SyncOptions { orders: OrderHandling::Report, ..context.sync_options(Scope::Coins) };
-    let mut wallet = LockedWallet::lock_and_sync(context.online_without_sending()?, consent.into(), options)?;
+    let mut wallet = LockedWallet::lock_and_sync(context.online()?, consent.into(), options)?;
 
     // The command may come from a shell's history.
     if let Some(new) = wallet.synced.review().remake_of(&typed) {

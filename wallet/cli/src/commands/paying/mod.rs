@@ -22,11 +22,7 @@ pub(super) use warnings::warn;
 
 /// Opens the wallet for an ordinary payment.
 pub(super) fn open(context: &Context, consent: Consent) -> Result<LockedWallet> {
-    Ok(LockedWallet::lock_and_sync(
-        context.online_to_pay(consent)?,
-        consent.into(),
-        context.sync_options(Scope::Coins),
-    )?)
+    Ok(LockedWallet::lock_and_sync(context.online()?, consent.into(), context.sync_options(Scope::Coins))?)
 }
 
 /// Shows the payment, and fails unless the owner agrees or has given `--yes`.

@@ -167,10 +167,8 @@ fn open_and_sync(context: &Context, args: &Send) -> Result<(LockedWallet, Instru
     let plain_send = (instruction.purpose.is_none() && instruction.intent == Intent::Unstated).then_some(&terms);
 
     online.nodes.limit_calls(args.wait.call_limit_before());
-    if !args.paying.consent.dry_run {
-        let skip = Skip::refund_from(args.from.as_deref(), &online.wallet);
-        context.meet_deadlines(&mut online, skip);
-    }
+    let skip = Skip::refund_from(args.from.as_deref(), &online.wallet);
+    context.meet_deadlines(&mut online, skip);
 
     let options = SyncOptions { excerpt_for, plain_send, ..context.sync_options(Scope::Coins) };
     Ok((LockedWallet::lock_and_sync(online, args.paying.consent.into(), options)?, instruction))

@@ -39,11 +39,9 @@ pub struct Retry {
 
 pub(crate) fn retry(context: &Context, args: &Retry) -> Result<Printed> {
     let consent = args.paying.consent;
-    let mut online = context.online_without_sending()?;
+    let mut online = context.with_nodes(context.open()?)?;
     online.nodes.limit_calls(args.wait.call_limit_before());
-    if !consent.dry_run {
-        context.meet_deadlines(&mut online, Skip::Nothing);
-    }
+    context.meet_deadlines(&mut online, Skip::Nothing);
     let mut wallet = LockedWallet::lock_and_sync(online, consent.into(), context.sync_options(Scope::Coins))?;
 
     let id = wallet.synced.check_reference(args.order)?;

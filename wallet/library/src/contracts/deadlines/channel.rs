@@ -48,6 +48,7 @@ impl OnlineWallet {
                     self.close_channel(lock, refund_height, snapshot);
                 }
                 Ok(_) => {}
+                Err(_) if self.wallet.was_seen_closed(&lock) => {}
                 Err(error) => self.warn_of_open_channel(lock, error),
             }
         }
@@ -84,11 +85,9 @@ impl OnlineWallet {
         }
     }
 
-    /// Says nothing if the channel has paid nothing, or if the last sync saw its closing in a block.
     fn warn_of_open_channel(&mut self, lock: LockHash, error: &WalletError) {
         let closings = self.wallet.best_closings(&lock);
-        let is_closed = closings.iter().any(|closing| self.wallet.height_of(&closing.transaction.txid()).is_some());
-        let Some(best) = closings.first().filter(|_| !is_closed) else { return };
+        let Some(best) = closings.first() else { return };
 
         self.wallet.events.emit(ChannelEvent::NotClosed {
             name: channel_name(&lock),
@@ -226,6 +225,13 @@ impl Wallet {
 
         closings.sort_by_key(|closing| Reverse(paid_to(closing.payout, &closing.transaction)));
         closings
+    }
+
+    /// Whether a sync has seen the closing in a block, or the channel's own command has forgotten its policy.
+    fn was_seen_closed(&self, lock: &LockHash) -> bool {
+        let state = self.file.state();
+        let is_confirmed = |closing: &ChannelClosing| self.height_of(&closing.transaction.txid()).is_some();
+        !state.policies.contains_key(lock) || state.closings.get(lock).is_some_and(is_confirmed)
     }
 
     /// The receiver's state file of a channel, if it is still where the wallet expects it.

@@ -10,6 +10,7 @@ use tally_wallet_core::ledger::ChangeSet;
 
 use crate::contracts::margin_blocks;
 use crate::contracts::swap::{Leg, SwapState};
+use crate::files::replace::folder_of;
 use crate::files::state_file::{StateFile, relative, resolve};
 use crate::payments::Wallet;
 
@@ -112,7 +113,7 @@ impl Wallet {
     fn kept_contract(&self, lock: &LockHash) -> Option<KeptContract> {
         let mut contract = KeptContract::deserialize(self.file.state().contracts.get(lock)?).ok()?;
         for path in contract.paths() {
-            *path = resolve(path, &self.file.path);
+            *path = folder_of(&self.file.path).join(&path);
         }
         Some(contract)
     }

@@ -123,6 +123,11 @@ impl SwapCheck {
         self.state.role == Role::Responder || self.state.secret.is_some()
     }
 
+    /// Whether the block before which the owner should claim has come.
+    pub fn is_late(&self) -> bool {
+        self.get.as_ref().is_some_and(|get| get.view.tip.next() >= self.kept.claim_before)
+    }
+
     /// Whether the owner must step in, after a look or a step has failed.
     pub fn needs_owner(&self) -> bool {
         match self.urgent_step() {
@@ -140,9 +145,14 @@ impl SwapCheck {
     /// What a wallet of the swap should store now. It forgets the swap when no reorg can bring it back.
     pub fn changes_for(&self, wallet: &Wallet) -> ChangeSet {
         let leg = wallet.leg_in(&self.state);
-        let is_unpaid = self.give.as_ref().is_some_and(|give| !give.view.is_paid(self.state.paid(&give.view.lock)));
-        let is_final =
-            self.ending_depth() > FINAL_DEPTH || (self.is_long_past(leg) && (self.kept.is_over || is_unpaid));
+        let is_unpaid = match &self.give {
+            Some(give) => !give.view.is_paid(self.state.paid(&give.view.lock)),
+            None => self.state.funding.is_none(),
+        };
+        let is_final = match self.ending_depth() {
+            0 => self.is_long_past(leg) && self.urgent_step().is_none() && (self.kept.is_over || is_unpaid),
+            depth => depth > FINAL_DEPTH,
+        };
 
         match self.chain(leg) {
             Some(chain) if is_final => ChangeSet::contract(chain.view.lock, None),

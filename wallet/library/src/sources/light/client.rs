@@ -576,7 +576,12 @@ impl LightClient {
         let (mut is_taken, mut is_in_doubt) = (false, false);
         for (number, peer) in self.peers.iter_mut().enumerate().filter(|(_, peer)| peer.fault.is_none()) {
             match self.calls.offer(number, transaction) {
-                Ok(taken) => is_taken |= taken,
+                Ok(true) => {
+                    // The peer announces nothing back to its sender, and the next sync must find it.
+                    peer.announced.insert(transaction.wtxid());
+                    is_taken = true;
+                }
+                Ok(false) => {}
                 Err(fault) => {
                     is_in_doubt = true;
                     peer.fault = Some(fault);

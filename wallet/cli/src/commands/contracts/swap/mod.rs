@@ -13,6 +13,7 @@ use tally_primitives::spending::Preimage;
 use tally_primitives::units::{Amount, Height};
 use tally_process::shell;
 use tally_process::tally::examples_in;
+use tally_wallet_library::contracts::deadlines::KeptSwap;
 use tally_wallet_library::contracts::swap::{
     ACCEPTANCE, Acceptance, Chain, OFFER, Offer, Proposal, Role, SwapState, blocks_needed, check_time,
 };
@@ -245,7 +246,11 @@ fn accept(context: &Context, options: &AcceptSwap) -> Result<String> {
     let acceptance =
         Acceptance { offer, first_key: get.wallet.new_policy_key()?, second_key: give.wallet.new_policy_key()? };
     state.acceptance = Some(acceptance.clone());
-    let file = StateFile::create(&options.state, state)?;
+    let file = StateFile { path: options.state.clone(), state };
+
+    // Later this wallet may be locked, and no command waits for it.
+    get.wallet.file.update(&get.wallet.swap_to_keep(&KeptSwap::new(&file, None, &get.wallet.params)))?;
+    let file = StateFile::create(&file.path, file.state)?;
     context.notices.say(format_args!(
         "Send the partner the following message. Then continue with `wallet swap next {}`.\n",
         shell::word(&file.path)

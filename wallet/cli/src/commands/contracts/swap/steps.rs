@@ -10,7 +10,7 @@ use tally_primitives::units::Amount;
 use tally_process::shell;
 use tally_wallet_library::contracts::deadlines::KeptSwap;
 use tally_wallet_library::contracts::swap::{
-    Chain, Leg, Role, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, refund_step, revealed,
+    Chain, Role, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, refund_step, revealed,
 };
 use tally_wallet_library::contracts::{ContractError, ContractView, margin_blocks};
 use tally_wallet_library::files::replace::FileLock;
@@ -273,26 +273,37 @@ impl<'a> Swap<'a> {
         }
     }
 
-    /// The swap as the wallet of this leg should keep it. `None` while a wallet is closed that this needs.
-    fn to_keep(&self, leg: Leg) -> Option<KeptSwap> {
-        let get = &self.get.online.as_ref()?.wallet;
-        let wallet = if leg == Leg::Give { &self.give.online.as_ref()?.wallet } else { get };
-
-        let known = wallet.kept_swap(&self.file.state.policy(leg).ok()?.hash());
-        let mut kept = KeptSwap::new(&self.file, known, &get.params);
-        if self.is_secret_public || self.file.state.role == Role::Responder {
-            kept.state.learn_claim(&self.file.state);
-        }
-        Some(kept)
-    }
-
     /// Lets both wallets keep a swap that this side has paid into. It waits for no lock: the next look tries again.
     fn keep(&mut self, is_over: bool) {
-        for leg in [Leg::Give, Leg::Get] {
-            let Some(kept) = self.to_keep(leg).filter(|kept| kept.state.funding.is_some()) else { continue };
-            let open = if leg == Leg::Give { &mut self.give } else { &mut self.get };
-            if let Some(OnlineWallet { wallet, .. }) = &mut open.online {
-                wallet.file.remember(&wallet.swap_to_keep(&KeptSwap { is_over: is_over || kept.is_over, ..kept }));
+        let Some(get) = self.get.online.as_ref().map(|online| online.wallet.params.clone()) else { return };
+        let state = &self.file.state;
+
+        for (open, policy) in [&mut self.give, &mut self.get].into_iter().zip(&self.policies) {
+            let Some(OnlineWallet { wallet, .. }) = &mut open.online else { continue };
+            let known = wallet.kept_swap(&policy.hash());
+            let is_new = known.is_none();
+            if is_new && (is_over || state.funding.is_none()) {
+                continue;
+            }
+
+            let mut kept = KeptSwap::new(&self.file, known, &get);
+            kept.is_over |= is_over;
+            if self.is_secret_public || state.role == Role::Responder {
+                kept.state.learn_claim(state);
+            }
+
+            let changes = wallet.swap_to_keep(&kept);
+            let written = wallet.file.try_lock().and_then(|lock| wallet.file.update_locked(&lock, &changes));
+            if let Err(error) = written
+                && is_new
+            {
+                self.context.notices.warning(format_args!(
+                    "{error}, so its other commands do not know this swap yet. Run `wallet swap next {}` again before \
+                     block {} of {}",
+                    shell::word(&self.file.path),
+                    kept.claim_before,
+                    kept.partners_network
+                ));
             }
         }
     }
@@ -308,15 +319,6 @@ impl<'a> Swap<'a> {
             self.context.notices.say(terms(&self.file.state, [&*self.give.online()?, &*self.get.online()?]));
             prompt::agree("Pay now?", self.has_agreed, "nothing was paid")?;
             self.has_agreed = true;
-        }
-        Ok(())
-    }
-
-    /// Nothing is paid until the wallet that receives knows its deadline.
-    fn prepare_receiving_wallet(&mut self) -> Result<()> {
-        if let Some(kept) = self.to_keep(Leg::Get).filter(|_| self.file.state.funding.is_none()) {
-            let wallet = &mut self.get.online()?.wallet;
-            wallet.file.update(&wallet.swap_to_keep(&kept))?;
         }
         Ok(())
     }
@@ -446,7 +448,6 @@ impl Contract for Swap<'_> {
         Ok(match step {
             SwapStep::Fund => {
                 self.ask()?;
-                self.prepare_receiving_wallet()?;
                 Risk::Twice
             }
             _ => Risk::None,

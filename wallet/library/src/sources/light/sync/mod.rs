@@ -47,7 +47,7 @@ pub struct Peer {
     best: Option<(BlockHash, Height)>,
     /// Where its chain leaves the best one, if it does, and the fault to report for it.
     leaves: Option<(Height, PeerFault)>,
-    announced: BTreeSet<Wtxid>,
+    pub announced: BTreeSet<Wtxid>,
 }
 
 impl Peer {
