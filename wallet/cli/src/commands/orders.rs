@@ -35,8 +35,7 @@ Statuses:
   cancelling  you have cancelled it; it may still confirm
   cancelled   you have cancelled it, and it cannot confirm
   abandoned   you have ended it; it may still confirm
-  unknown     this wallet cannot tell: light mode does not see the coins of policies, or the local testnet has gone
-              back and a node does not answer
+  unknown     this wallet cannot tell: light mode sees no policies, or a node of a restored testnet does not answer
 
 If an order is in doubt, an equal `send` may mean that order.")]
 pub struct OrdersArgs {
