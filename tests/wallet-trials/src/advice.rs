@@ -29,6 +29,11 @@ impl World {
         if self.busy == Some(wallet) {
             return;
         }
+
+        // The command may have made a payment again after its warning about it. Then `cancel` names that result.
+        let remade = said.text("txid").map(|txid| format!("made it again in transaction {txid}"));
+        let excuses = Vec::from_iter(remade.as_deref());
+
         for notice in &said.notices {
             if notice.starts_with("hint: repeat this command") {
                 self.obey(wallet, &arguments, &HONEST);
@@ -42,7 +47,7 @@ impl World {
             let retry = commands.extract_if(.., |command| command[0] == "retry").last();
             match retry {
                 Some(retry) if commands.is_empty() || self.log.len().is_multiple_of(2) => self.retry(wallet, &retry),
-                _ => commands.iter().for_each(|command| drop(self.obey(wallet, command, &[]))),
+                _ => commands.iter().for_each(|command| drop(self.obey(wallet, command, &excuses))),
             }
         }
         self.advised = self.log.len();

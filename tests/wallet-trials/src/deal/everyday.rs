@@ -57,9 +57,10 @@ fn use_wallet(world: &mut World, wallet: WalletId, numbers: &mut Numbers) {
     }
 }
 
-/// Finds a block. Sometimes the node loses its mempool before.
+/// Finds a block. Sometimes the node loses its mempool before, but never twice in a row: no wallet could meet a deadline
+/// if every block lacked its transaction.
 fn mine(world: &mut World, numbers: &mut Numbers) {
-    if !world.waiting().is_empty() && numbers.once_in(4) {
+    if !world.waiting().is_empty() && world.node.height().is_multiple_of(2) && numbers.once_in(2) {
         world.forget();
     }
     world.mine(1);
