@@ -56,6 +56,19 @@ fn a_sync_closes_once_payments_are_refused() {
 }
 
 #[test]
+#[cfg(unix)]
+#[ignore = "long"]
+fn a_pipe_as_state_file_blocks_no_command() {
+    let channel = Channel::with_two_payments();
+    let state_file = channel.receiver.path("earn");
+    fs::remove_file(&state_file).unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(&state_file).status().unwrap().success());
+
+    channel.leave(2);
+    assert!(channel.said_by_balance(&[]).contains(CLOSES));
+}
+
+#[test]
 #[ignore = "long"]
 fn a_forgotten_closing_is_sent_again() {
     let mut channel = Channel::with_two_payments();

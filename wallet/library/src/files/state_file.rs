@@ -100,6 +100,12 @@ impl<T: ContractState> StateFile<T> {
         Ok(StateFile { path, state })
     }
 
+    /// For a file that the owner has not named in this command. `None` if it cannot be read, or could block like a pipe.
+    pub(crate) fn open_if_possible(path: &Path) -> Option<StateFile<T>> {
+        replace::open_regular(path)?;
+        StateFile::open(path).ok()
+    }
+
     /// Reads what other processes have written. If the file cannot be read, the state stays as it is: taking coins must not wait for a disk.
     pub fn refresh(&mut self) {
         let _ = self.read_again();

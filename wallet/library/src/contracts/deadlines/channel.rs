@@ -236,7 +236,7 @@ impl Wallet {
 
     /// The receiver's state file of a channel, if it is still where the wallet expects it.
     fn state_file_of(&self, lock: &LockHash) -> Option<StateFile<ChannelState>> {
-        let file: StateFile<ChannelState> = StateFile::open(&self.kept_channel(lock)?.state_file).ok()?;
+        let file: StateFile<ChannelState> = StateFile::open_if_possible(&self.kept_channel(lock)?.state_file)?;
         (file.state.side == Side::Receiver && file.state.channel.terms.policy().hash() == *lock).then_some(file)
     }
 

@@ -41,7 +41,7 @@ pub struct Taken {
 
 impl SwapCheck {
     pub fn new(kept: KeptSwap) -> SwapCheck {
-        let file = StateFile::<SwapState>::open(&kept.state_file).ok();
+        let file = StateFile::<SwapState>::open_if_possible(&kept.state_file);
         let file =
             file.filter(|file| file.state.acceptance == kept.state.acceptance && file.state.role == kept.state.role);
 
