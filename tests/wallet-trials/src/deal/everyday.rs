@@ -40,7 +40,7 @@ const SWAP_BLOCKS: u32 = 85;
 const ALICE: usize = 0;
 const BOB: usize = 1;
 
-/// What the owner does in one block.
+/// Runs the owner's commands of one block.
 fn use_wallet(world: &mut World, wallet: WalletId, numbers: &mut Numbers) {
     if numbers.once_in(4) {
         world.run(wallet, numbers.choose(&EXCEPTIONS));

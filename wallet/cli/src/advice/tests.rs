@@ -11,7 +11,7 @@ use crate::ids::TypedTxid;
 
 const TXID: Txid = Txid::from_bytes([0xab; 32]);
 
-/// What the owner fills in for `RATE`.
+/// The rate that the owner types in place of `RATE`.
 const TYPED_RATE: FeeRate = FeeRate::from_notches_per_kilobyte(2_500);
 
 fn shown(typed: TypedTxid) -> ShownTxid {

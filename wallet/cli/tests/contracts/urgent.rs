@@ -109,7 +109,7 @@ fn the_exceptions_send_nothing() {
     bob.run(&["abandon", "1", "--yes"]);
     assert_eq!(swap.first.mempool().len(), 0);
 
-    assert!(bob.run(&["transaction", "00000000"]).stderr.contains(CLAIMS), "a failing command is no exception");
+    assert!(bob.run(&["transaction", "00000000"]).stderr.contains(CLAIMS), "a failing command meets deadlines too");
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub struct Survivors {
     pub tip: Height,
 }
 
-/// What going back may have undone.
+/// The orders and transactions that going back may have undone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 struct Unchecked {

@@ -8,7 +8,6 @@ use tally_primitives::params::Params;
 use tally_primitives::units::Height;
 use tally_wallet_core::ledger::ChangeSet;
 
-use crate::contracts::margin_blocks;
 use crate::contracts::swap::{Leg, SwapState};
 use crate::files::replace::folder_of;
 use crate::files::state_file::{StateFile, relative, resolve};
@@ -55,7 +54,7 @@ impl KeptSwap {
         state.get_wallet = resolve(&file.state.get_wallet, &file.path);
         state.funding = file.state.funding.clone().or(state.funding);
 
-        let claim_before = Height::new(state.sides()[1].refund_height.get().saturating_sub(margin_blocks(get)));
+        let claim_before = state.claim_before(get);
         KeptSwap { state_file: file.path.clone(), state, partners_network: get.name.clone(), claim_before, is_over }
     }
 }

@@ -35,7 +35,7 @@ pub struct SwapCheck {
 pub struct Taken {
     pub txid: Txid,
     pub fee: Amount,
-    /// What the wallet gets.
+    /// The amount that the wallet receives.
     pub remains: Amount,
 }
 

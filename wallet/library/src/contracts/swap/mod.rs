@@ -183,6 +183,11 @@ impl SwapState {
         leg.of([&self.give_wallet, &self.get_wallet])
     }
 
+    /// This side should claim before this block of the partner's network, so that a block has the claim in time.
+    pub fn claim_before(&self, get: &Params) -> Height {
+        Height::new(self.side(Leg::Get).refund_height.get().saturating_sub(margin_blocks(get)))
+    }
+
     /// Adopts the secret of another copy of this state, and its claim if that pays a higher fee.
     pub fn learn_claim(&mut self, other: &SwapState) {
         self.secret = self.secret.or(other.secret);

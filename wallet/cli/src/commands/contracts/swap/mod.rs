@@ -10,14 +10,14 @@ use serde_json::json;
 use steps::{SwapProgress, next};
 use tally_primitives::keys::PublicKey;
 use tally_primitives::spending::Preimage;
-use tally_primitives::units::{Amount, Height};
+use tally_primitives::units::Amount;
 use tally_process::shell;
 use tally_process::tally::examples_in;
 use tally_wallet_library::contracts::deadlines::KeptSwap;
 use tally_wallet_library::contracts::swap::{
     ACCEPTANCE, Acceptance, Chain, OFFER, Offer, Proposal, Role, SwapState, blocks_needed, check_time,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, margin_blocks, usual_lock};
+use tally_wallet_library::contracts::{ContractError, ContractView, usual_lock};
 use tally_wallet_library::files::armour;
 use tally_wallet_library::files::state_file::{StateFile, check_free, relative};
 use tally_wallet_library::payments::OnlineWallet;
@@ -281,14 +281,12 @@ fn begin(options: &BeginSwap) -> Result<SwapProgress> {
 
 fn terms(state: &SwapState, [give, get]: [&OnlineWallet; 2]) -> String {
     let [own, partners] = state.sides();
-    let until = partners.refund_height;
     let (order, until, when) = match state.role {
         // After that the wallet no longer shows the secret: its claim might be confirmed after the partner's refund.
         Role::Initiator => {
-            let until = until.get().saturating_sub(margin_blocks(&get.wallet.params));
-            ("You pay first.", Height::new(until), "after that the partner could take both")
+            ("You pay first.", state.claim_before(&get.wallet.params), "after that the partner could take both")
         }
-        Role::Responder => ("The partner pays first.", until, "the partner cannot take them earlier"),
+        Role::Responder => ("The partner pays first.", partners.refund_height, "the partner cannot take them earlier"),
     };
     format!(
         "You give  {:>17} TALLY of {}; if the swap fails, you can take them back from block {}\n\

@@ -3,7 +3,6 @@
 use serde::Serialize;
 use tally_present::human::counted;
 use tally_primitives::hash::Txid;
-use tally_primitives::params::Params;
 use tally_primitives::spending::{Preimage, SpendingPolicy};
 use tally_primitives::transaction::Transaction;
 use tally_primitives::units::Amount;
@@ -12,7 +11,7 @@ use tally_wallet_library::contracts::deadlines::KeptSwap;
 use tally_wallet_library::contracts::swap::{
     Chain, Role, SwapState, SwapStep, SwapWait, claim_step, next_step, plan_claim, refund_step, revealed,
 };
-use tally_wallet_library::contracts::{ContractError, ContractView, margin_blocks};
+use tally_wallet_library::contracts::{ContractError, ContractView};
 use tally_wallet_library::files::replace::FileLock;
 use tally_wallet_library::files::state_file::StateFile;
 use tally_wallet_library::payments::{OnlineWallet, WalletError, swap_name};
@@ -91,11 +90,6 @@ impl SwapProgress {
 }
 
 impl Swap<'_> {
-    /// The first block in which the partner could take both payments.
-    pub fn deadline_at(&self, get: &Params) -> u32 {
-        self.file.state.sides()[1].refund_height.get().saturating_sub(margin_blocks(get))
-    }
-
     /// How commands for the wallet that pays begin.
     fn command(&mut self) -> Result<String, ContractError> {
         Ok(command_for(&self.give.online()?.wallet.file.path))
@@ -141,7 +135,7 @@ impl Swap<'_> {
                 let what = format!(
                     "Wait for the partner to take the coins, which shows the secret.\nLook again before block {} of {}: \
                      later the partner could take both payments.",
-                    self.deadline_at(&params),
+                    self.file.state.claim_before(&params),
                     params.name
                 );
                 ("waiting_for_claim", what)
@@ -494,7 +488,7 @@ impl Contract for Swap<'_> {
     fn deadline(&self) -> Option<String> {
         // Without a payment there is nothing to lose.
         let get = self.get.online.as_ref().filter(|_| self.file.state.funding.is_some())?;
-        let (block, network) = (self.deadline_at(&get.wallet.params), &get.wallet.params.name);
+        let (block, network) = (self.file.state.claim_before(&get.wallet.params), &get.wallet.params.name);
         Some(format!(
             "if the swap does not go on before block {block} of {network}, the partner can take both payments"
         ))
